@@ -42,7 +42,8 @@ static void use_cpg(void)
 	list_members(handle);
 	SHOW(cpg_join(handle, &group));
 	(void)cpg_dispatch(handle, CS_DISPATCH_ONE); /* waits until the join is complete */
-	TELL_FAKE(corosync.member_pid = (uint32_t)getpid());
+	TELL_FAKE(corosync.member.nodeid = NODE);
+	TELL_FAKE(corosync.member.pid = (uint32_t)getpid());
 	list_members(handle);
 	SHOW(cpg_mcast_joined(handle, CPG_TYPE_AGREED, &frame, 1));
 	SHOW(cpg_finalize(handle));

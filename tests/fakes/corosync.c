@@ -1,127 +1,197 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "tests/fakes/corosync.h"
 
+#include <assert.h>
+#include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
-#include "tests/unit/unit.h"
+#define HANDLES_MAX 256
+
+/* Returns from the function if the test wants it to fail. */
+#define MAY_FAIL(handle)                                                                                     \
+	if (state_of(handle) != NULL && fails(__func__))                                                     \
+	return corosync.error
 
 struct fake_corosync corosync;
-static uint32_t unlisted_pid; /* what the current iteration has yet to return */
 
-/* Stands for a change of a library's table of handles. */
-static void change_handles(atomic_uint *calls)
+/* A handle is the reading end of a pipe, so one that is never finalized shows as a leak. */
+static struct handle {
+	bool is_open;
+	int writer;
+	void *context;
+	bool has_member;
+} handles[HANDLES_MAX];
+
+static struct handle *state_of(uint64_t handle)
 {
-	const struct timespec pause = {.tv_nsec = 20000000};
-
-	if (!corosync.slow_handles)
-		return;
-	corosync.overlaps += ++*calls > 1;
-	(void)nanosleep(&pause, NULL);
-	--*calls;
+	assert(handle < HANDLES_MAX && handles[handle].is_open);
+	return &handles[handle];
 }
 
-/* --- libcpg; a handle is its descriptor, so one that is never finalized shows as a leak --- */
+static bool fails(const char *function)
+{
+	if (corosync.failures == 0 || strcmp(function, corosync.failing) != 0 || corosync.successes-- > 0)
+		return false;
+	corosync.failures--;
+	return true;
+}
+
+static void check_change_of_handles(void)
+{
+	assert(corosync.may_change_handles_fn == NULL || corosync.may_change_handles_fn());
+}
+
+static cs_error_t create(const char *function, struct handle state, uint64_t *ret_handle)
+{
+	int ends[2];
+
+	check_change_of_handles();
+	corosync.connections += strstr(function, "_iter") == NULL;
+	if (fails(function))
+		return corosync.error;
+	if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0 || ends[0] >= HANDLES_MAX)
+		abort();
+	state.is_open = true;
+	state.writer = ends[1];
+	handles[ends[0]] = state;
+	*ret_handle = (uint64_t)ends[0];
+	return CS_OK;
+}
+
+static cs_error_t destroy(uint64_t handle)
+{
+	check_change_of_handles();
+	corosync_hang_up(handle);
+	state_of(handle)->is_open = false;
+	close((int)handle);
+	return CS_OK;
+}
+
+static cs_error_t finalize(uint64_t handle)
+{
+	while (corosync.hangs)
+		(void)usleep(1000);
+	return destroy(handle);
+}
+
+static cs_error_t get_fd(const char *function, uint64_t handle, int *ret_fd)
+{
+	*ret_fd = (int)(state_of(handle) - handles);
+	return fails(function) ? corosync.error : CS_OK;
+}
+
+static cs_error_t dispatch(const char *function, uint64_t handle)
+{
+	if (corosync.pending == 0) {
+		(void)!read((int)(state_of(handle) - handles), &(char){0}, 1);
+		return fails(function) ? corosync.error : CS_ERR_TRY_AGAIN;
+	}
+	corosync.pending--;
+	corosync.dispatch_fn(corosync.dispatch_context);
+	return CS_OK;
+}
+
+void corosync_fail(const char *function, cs_error_t error, int failures)
+{
+	corosync.failing = function;
+	corosync.error = error;
+	corosync.failures = failures;
+}
+
+void corosync_make_readable(uint64_t handle)
+{
+	(void)!write(state_of(handle)->writer, "", 1);
+}
+
+void corosync_hang_up(uint64_t handle)
+{
+	if (state_of(handle)->writer >= 0)
+		close(handles[handle].writer);
+	handles[handle].writer = -1;
+}
+
+/* --- libcpg --- */
 
 cs_error_t cpg_model_initialize(cpg_handle_t *handle, cpg_model_t cpg_model, cpg_model_data_t *data,
 				void *context)
 {
-	assert_int_equal(cpg_model, CPG_MODEL_V1);
-	change_handles(&corosync.cpg_handle_calls);
-	*handle = (uint64_t)eventfd(0, EFD_CLOEXEC);
+	assert(cpg_model == CPG_MODEL_V1);
 	corosync.cpg = *(cpg_model_v1_data_t *)data;
-	corosync.cpg_context = context;
-	return CS_OK;
+	return create(__func__, (struct handle){.context = context}, handle);
 }
 
 cs_error_t cpg_finalize(cpg_handle_t handle)
 {
-	const struct timespec pause = {.tv_nsec = 1000000};
-
-	close((int)handle);
-	change_handles(&corosync.cpg_handle_calls);
 	corosync.finalizes++;
-	while (corosync.hangs)
-		(void)nanosleep(&pause, NULL);
-	return CS_OK;
+	return finalize(handle);
 }
 
 cs_error_t cpg_context_get(cpg_handle_t handle, void **ret_context)
 {
-	(void)handle;
-	*ret_context = corosync.cpg_context;
+	*ret_context = state_of(handle)->context;
 	return CS_OK;
 }
 
 cs_error_t cpg_fd_get(cpg_handle_t handle, int *ret_fd)
 {
-	*ret_fd = (int)handle;
-	return CS_OK;
+	return get_fd(__func__, handle, ret_fd);
 }
 
 cs_error_t cpg_local_get(cpg_handle_t handle, unsigned *ret_node)
 {
-	(void)handle;
-	*ret_node = NODE;
+	MAY_FAIL(handle);
+	*ret_node = NODE + corosync.id_change;
 	return CS_OK;
 }
 
 cs_error_t cpg_join(cpg_handle_t handle, const struct cpg_name *group)
 {
-	(void)handle, (void)group;
+	MAY_FAIL(handle);
+	*(strcmp(group->value, "mirrorlogd") == 0 ? &corosync.cpg_handle
+						  : &corosync.other_cpg_handle) = handle;
 	corosync.joins++;
 	return CS_OK;
 }
 
-cs_error_t cpg_dispatch(cpg_handle_t handle, cs_dispatch_flags_t flags)
+cs_error_t cpg_dispatch(cpg_handle_t handle, cs_dispatch_flags_t)
 {
-	(void)handle, (void)flags;
-	return CS_ERR_TRY_AGAIN;
+	return dispatch(__func__, handle);
 }
 
-cs_error_t cpg_mcast_joined(cpg_handle_t handle, cpg_guarantee_t guarantee, const struct iovec *vector,
-			    unsigned count)
+cs_error_t cpg_mcast_joined(cpg_handle_t handle, cpg_guarantee_t, const struct iovec *vector, unsigned count)
 {
 	struct sent_frame *frame = &corosync.frames[corosync.frame_count];
 
-	(void)handle, (void)guarantee;
-	if (corosync.busy_left > 0) {
-		corosync.busy_left--;
-		return CS_ERR_TRY_AGAIN;
-	}
-	assert_int_equal(count, 1);
-	assert_true(corosync.frame_count < FRAMES_MAX && vector->iov_len <= FRAME_ROOM);
+	MAY_FAIL(handle);
+	assert(count == 1 && corosync.frame_count < FRAMES_MAX && vector->iov_len <= FRAME_ROOM);
 	memcpy(frame->bytes, vector->iov_base, vector->iov_len);
 	frame->size = vector->iov_len;
 	corosync.frame_count++;
 	return CS_OK;
 }
 
-cs_error_t cpg_iteration_initialize(cpg_handle_t handle, cpg_iteration_type_t type,
-				    const struct cpg_name *group, cpg_iteration_handle_t *ret_iteration)
+cs_error_t cpg_iteration_initialize(cpg_handle_t, cpg_iteration_type_t, const struct cpg_name *,
+				    cpg_iteration_handle_t *ret_iteration)
 {
-	(void)handle, (void)type, (void)group;
-	change_handles(&corosync.cpg_handle_calls);
-	*ret_iteration = 1;
-	unlisted_pid = corosync.member_pid;
-	return CS_OK;
+	return create(__func__, (struct handle){.has_member = corosync.member.pid != 0}, ret_iteration);
 }
 
 cs_error_t cpg_iteration_next(cpg_iteration_handle_t iteration,
 			      struct cpg_iteration_description_t *ret_member)
 {
-	(void)iteration;
-	*ret_member = (struct cpg_iteration_description_t){.nodeid = NODE, .pid = unlisted_pid};
-	unlisted_pid = 0;
-	return ret_member->pid == 0 ? CS_ERR_NO_SECTIONS : CS_OK;
+	if (!state_of(iteration)->has_member)
+		return CS_ERR_NO_SECTIONS;
+	handles[iteration].has_member = false;
+	ret_member->nodeid = corosync.member.nodeid;
+	ret_member->pid = corosync.member.pid;
+	return CS_OK;
 }
 
 cs_error_t cpg_iteration_finalize(cpg_iteration_handle_t iteration)
 {
-	(void)iteration;
-	return CS_OK;
+	return destroy(iteration);
 }
 
 /* --- libquorum --- */
@@ -129,42 +199,37 @@ cs_error_t cpg_iteration_finalize(cpg_iteration_handle_t iteration)
 cs_error_t quorum_model_initialize(quorum_handle_t *handle, quorum_model_t quorum_model,
 				   quorum_model_data_t *data, uint32_t *ret_type, void *context)
 {
-	assert_int_equal(quorum_model, QUORUM_MODEL_V1);
-	change_handles(&corosync.quorum_handle_calls);
-	*handle = (uint64_t)eventfd(0, EFD_CLOEXEC);
-	*ret_type = QUORUM_SET;
+	assert(quorum_model == QUORUM_MODEL_V1);
+	*ret_type = corosync.lacks_provider ? QUORUM_FREE : QUORUM_SET;
 	corosync.quorum = *(quorum_model_v1_data_t *)data;
-	corosync.quorum_context = context;
-	return CS_OK;
+	return create(__func__, (struct handle){.context = context}, handle);
 }
 
 cs_error_t quorum_finalize(quorum_handle_t handle)
 {
-	close((int)handle);
-	return CS_OK;
+	return finalize(handle);
 }
 
 cs_error_t quorum_fd_get(quorum_handle_t handle, int *ret_fd)
 {
-	return cpg_fd_get(handle, ret_fd);
+	return get_fd(__func__, handle, ret_fd);
 }
 
-cs_error_t quorum_trackstart(quorum_handle_t handle, unsigned flags)
+cs_error_t quorum_trackstart(quorum_handle_t handle, unsigned)
 {
-	(void)handle, (void)flags;
+	MAY_FAIL(handle);
+	corosync.quorum_handle = handle;
 	corosync.tracks++;
 	return CS_OK;
 }
 
-cs_error_t quorum_dispatch(quorum_handle_t handle, cs_dispatch_flags_t flags)
+cs_error_t quorum_dispatch(quorum_handle_t handle, cs_dispatch_flags_t)
 {
-	(void)handle, (void)flags;
-	return CS_ERR_TRY_AGAIN;
+	return dispatch(__func__, handle);
 }
 
 cs_error_t quorum_context_get(quorum_handle_t handle, const void **ret_context)
 {
-	(void)handle;
-	*ret_context = corosync.quorum_context;
+	*ret_context = state_of(handle)->context;
 	return CS_OK;
 }

@@ -21,19 +21,28 @@ struct sent_frame {
 struct fake_corosync {
 	cpg_model_v1_data_t cpg;
 	quorum_model_v1_data_t quorum;
-	void *cpg_context;
-	const void *quorum_context;
-	atomic_uint joins, tracks, finalizes;
-	atomic_bool hangs;  /* in cpg_finalize() */
-	unsigned busy_left; /* messages that it does not take */
+	/* The last handles that have joined the group "mirrorlogd" and another group, or begun to track. */
+	_Atomic uint64_t cpg_handle, other_cpg_handle, quorum_handle;
+	atomic_uint connections, joins, tracks, finalizes; /* the first counts attempts, the last only CPG */
+	atomic_bool hangs;				   /* at the end of a connection */
+	const char *failing;				   /* the name of a function */
+	cs_error_t error;
+	atomic_int successes, failures; /* that it has yet to have, in this order */
 	struct sent_frame frames[FRAMES_MAX];
 	unsigned frame_count;
-	uint32_t member_pid;  /* a process of this node that is in the group already; 0: none */
-	uint64_t delivery_ns; /* for the port */
-	bool slow_handles;
-	atomic_uint cpg_handle_calls, quorum_handle_calls, overlaps; /* in progress; seen at the same time */
+	struct cpg_address member; /* is in the group already, unless the pid is 0 */
+	atomic_uint id_change;	   /* is added to NODE */
+	atomic_bool lacks_provider;
+	unsigned pending; /* so many dispatches call dispatch_fn */
+	void (*dispatch_fn)(void *context);
+	void *dispatch_context;
+	bool (*may_change_handles_fn)(void); /* must return true for each such change; may be NULL */
 };
 
 extern struct fake_corosync corosync;
+
+void corosync_fail(const char *function, cs_error_t error, int failures);
+void corosync_make_readable(uint64_t handle);
+void corosync_hang_up(uint64_t handle);
 
 #endif

@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "tests/fakes/dlm.h"
 
+#include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <libdlmcontrol.h>
 
 #include "tests/unit/unit.h"
 
-struct fake_dlm dlm = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+struct fake_dlm dlm;
 
 /* --- libdlmcontrol --- */
 
@@ -33,10 +34,8 @@ int fake_dump_config(char *buf, int *data)
 
 int dlmc_fs_connect(void)
 {
-	const struct timespec pause = {.tv_nsec = 1000000};
-
 	while (dlm.controld_hangs)
-		(void)nanosleep(&pause, NULL);
+		(void)usleep(1000);
 	return dlm.options == NULL ? -1 : dup(dlm.controld_fd);
 }
 
@@ -55,19 +54,22 @@ static dlm_lshandle_t lockspace_opened(void)
 
 dlm_lshandle_t dlm_open_lockspace(const char *name)
 {
+	unsigned count = 0;
+
 	(void)name;
+	for (int fd = STDERR_FILENO + 1; fd < 64; fd++)
+		count += fcntl(fd, F_GETFD) >= 0;
+	dlm.descriptors = count;
 	errno = ENOENT;
 	return dlm.lockspace_exists ? lockspace_opened() : NULL;
 }
 
 dlm_lshandle_t dlm_new_lockspace(const char *name, mode_t mode, uint32_t flags)
 {
-	const struct timespec pause = {.tv_nsec = 1000000};
-
 	(void)name, (void)mode, (void)flags;
 	dlm.joins_started++;
 	while (dlm.join_hangs)
-		(void)nanosleep(&pause, NULL);
+		(void)usleep(1000);
 	errno = ENOTCONN;
 	if (dlm.joins_refused > 0) {
 		dlm.joins_refused--;
@@ -80,11 +82,7 @@ dlm_lshandle_t dlm_new_lockspace(const char *name, mode_t mode, uint32_t flags)
 
 int dlm_release_lockspace(const char *name, dlm_lshandle_t lockspace, int force)
 {
-	const struct timespec pause = {.tv_sec = dlm.leaving_ms / 1000,
-				       .tv_nsec = dlm.leaving_ms % 1000 * 1000000L};
-
 	(void)name, (void)lockspace, (void)force;
-	(void)nanosleep(&pause, NULL);
 	dlm.lockspace_exists = false;
 	dlm.released++;
 	return close(dlm.ast_fd);
@@ -97,17 +95,26 @@ int dlm_close_lockspace(dlm_lshandle_t lockspace)
 	return close(dlm.ast_fd);
 }
 
-int dlm_ls_get_fd(dlm_lshandle_t lockspace)
-{
-	(void)lockspace;
-	return dlm.ast_fd;
-}
-
 static int ast_announce(void)
 {
 	uint64_t one = 1;
 
 	return write(dlm.ast_fd, &one, sizeof(one)) == (ssize_t)sizeof(one) ? 0 : -1;
+}
+
+static bool has_ast(const struct lock *lock)
+{
+	return lock->ast_due && !lock->waits && !dlm.is_stopped;
+}
+
+/* The port's thread has its own descriptors, so only that thread can announce what a stop has held back. */
+int dlm_ls_get_fd(dlm_lshandle_t)
+{
+	for (unsigned i = 0; i < dlm.lock_count; i++)
+		if (has_ast(&dlm.locks[i]))
+			(void)ast_announce();
+	dlm.polls++;
+	return dlm.ast_fd;
 }
 
 int dlm_ls_lock(dlm_lshandle_t lockspace, uint32_t mode, struct dlm_lksb *lksb, uint32_t flags,
@@ -120,21 +127,27 @@ int dlm_ls_lock(dlm_lshandle_t lockspace, uint32_t mode, struct dlm_lksb *lksb, 
 			    .argument = argument,
 			    .lksb = lksb,
 			    .ast_due = (flags & LKF_ORPHAN) == 0,
-			    .refused = (flags & LKF_NOQUEUE) != 0 && dlm.collisions-- > 0,
+			    .waits = (flags & LKF_PERSISTENT) == 0 && dlm.peers_live,
 			    .mode = mode,
 			    .flags = flags};
 
 	(void)lockspace, (void)parent, (void)bast_fn, (void)range;
-	assert_int_equal(mode, external && (flags & LKF_PERSISTENT) == 0 ? LKM_PRMODE : LKM_EXMODE);
+	assert(mode == LKM_EXMODE || (flags & LKF_PERSISTENT) == 0);
+	for (unsigned i = 0; i < dlm.lock_count; i++)
+		assert(dlm.locks[i].lksb != lksb || (!dlm.locks[i].ast_due && dlm.locks[i].status != 0) ||
+		       dlm.closed > 0);
+	errno = EIO;
+	if ((flags & LKF_ORPHAN) == 0 && dlm.lock_failures-- > 0)
+		return -1;
+	if ((flags & LKF_NOQUEUE) != 0 && dlm.collisions-- > 0)
+		lock.status = dlm.refusal != 0 ? dlm.refusal : EAGAIN;
 	memcpy(lock.name, name, namelen);
 	errno = ENOENT;
 	if ((flags & LKF_ORPHAN) != 0 && !*orphan)
 		return -1;
-	pthread_mutex_lock(&dlm.mutex);
 	assert_true(dlm.lock_count < LOCKS_MAX);
-	dlm.locks[dlm.lock_count++] = lock;
-	lksb->sb_lkid = dlm.lock_count;
-	pthread_mutex_unlock(&dlm.mutex);
+	dlm.locks[dlm.lock_count] = lock;
+	lksb->sb_lkid = ++dlm.lock_count;
 	if ((flags & LKF_ORPHAN) == 0)
 		return ast_announce();
 	*orphan = false;
@@ -147,16 +160,18 @@ int dlm_ls_unlock(dlm_lshandle_t lockspace, uint32_t lkid, uint32_t flags, struc
 {
 	struct lock *lock = &dlm.locks[lkid - 1];
 
-	(void)lockspace, (void)flags;
-	pthread_mutex_lock(&dlm.mutex);
-	assert_ptr_equal(lock->lksb, lksb);
+	(void)lockspace;
+	assert(lock->lksb == lksb && lock->status == 0 && lock->ast_due == (flags == LKF_CANCEL));
+	errno = flags == LKF_CANCEL ? EBUSY : EIO;
+	if (flags == LKF_CANCEL ? !lock->waits : dlm.unlock_failures-- > 0)
+		return -1;
 	lock->argument = argument;
+	lock->status = flags == LKF_CANCEL ? ECANCEL : EUNLOCK;
+	lock->waits = false;
 	lock->unlocks = lock->ast_due = true;
-	pthread_mutex_unlock(&dlm.mutex);
 	return ast_announce();
 }
 
-/* Everything is granted, everything is released. */
 int dlm_dispatch(int fd)
 {
 	uint64_t times;
@@ -165,10 +180,10 @@ int dlm_dispatch(int fd)
 	for (unsigned i = 0; i < dlm.lock_count; i++) {
 		struct lock *lock = &dlm.locks[i];
 
-		if (!lock->ast_due)
+		if (!has_ast(lock))
 			continue;
 		lock->ast_due = false;
-		lock->lksb->sb_status = lock->unlocks ? EUNLOCK : lock->refused ? EAGAIN : 0;
+		lock->lksb->sb_status = lock->status;
 		lock->ast_fn(lock->argument);
 	}
 	return 0;

@@ -3,14 +3,13 @@
 #ifndef TESTS_FAKES_DLM_H
 #define TESTS_FAKES_DLM_H
 
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <sys/types.h>
 
 #include <libdlm.h>
 
-#define LOCKS_MAX 16
+#define LOCKS_MAX 4096
 
 #define FENCING			     "enable_fencing=1\nenable_startup_fencing=1\n"
 #define NO_FENCING		     "enable_fencing=0 (dlm.conf)\nenable_startup_fencing=1\n"
@@ -21,14 +20,14 @@ struct lock {
 	void (*ast_fn)(void *argument);
 	void *argument;
 	struct dlm_lksb *lksb;
-	bool unlocks, ast_due, refused;
+	bool unlocks, ast_due, waits;
+	int status; /* of the last AST, or of the one that is due */
 	char name[32];
 	uint32_t mode, flags;
 };
 
 /* The stand-in: what it is to answer, and what it was asked. */
 struct fake_dlm {
-	pthread_mutex_t mutex;	       /* guards the locks */
 	_Atomic(const char *) options; /* of dlm_controld; NULL: it does not run */
 	atomic_int controld_fd;	       /* connections are copies of it */
 	int controld_end;	       /* closed when dlm_controld ends */
@@ -36,10 +35,15 @@ struct fake_dlm {
 	atomic_bool lockspace_exists, join_hangs;
 	atomic_uint joins_started;
 	bool orphan, external_orphan;
-	atomic_int collisions;	  /* so many more LKF_NOQUEUE requests are refused */
-	atomic_int joins_refused; /* how many more */
-	unsigned leaving_ms;	  /* other nodes join or leave, too */
-	int ast_fd;		  /* of the port's thread */
+	atomic_int collisions;			   /* so many more LKF_NOQUEUE requests are refused */
+	atomic_int joins_refused;		   /* how many more */
+	atomic_int refusal;			   /* the status for a collision, if it is not EAGAIN */
+	atomic_int lock_failures, unlock_failures; /* how many more calls fail */
+	atomic_bool is_stopped;			   /* no AST arrives */
+	atomic_bool peers_live;	 /* a request for the lock of another node waits until it is cancelled */
+	atomic_uint polls;	 /* calls of dlm_ls_get_fd() */
+	atomic_uint descriptors; /* above stderr, of the thread that has last tried to open the lockspace */
+	int ast_fd;		 /* of the port's thread */
 	struct lock locks[LOCKS_MAX];
 	atomic_uint lock_count;
 	atomic_uint created, released, closed, adopted;

@@ -63,9 +63,10 @@ observed = ['block_device_buffer', 'block_device_open', 'crew_start', 'eventfd',
 observed_dep = declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(observed),
   link_whole: static_library('observed', 'observed.c', dependencies: [port_dep, cmocka_dep], override_options: barely_optimized))
 observed_tests = ['disk_attributes', 'disk_ports', 'disks', 'external_disks', 'find', 'state_files', 'writeback_watch']
+watched_tests = ['cpg', 'dlm', 'external_cluster', 'fencer', 'kept_identity', 'node_id']
 foreach name, wrapped : port_tests
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), fakes.get(name, []),
-    dependencies: [name in observed_tests ? observed_dep : [],
+    dependencies: [name in observed_tests ? observed_dep : [], name in watched_tests ? watched_dep : [],
       port_test_dep, checked_exit_dep, name == 'process' ? [] : checked_heap_dep],  # the sanitizer disables mlockall(2)
     link_args: wrapped == [] ? [] : '-Wl,--wrap=' + ',--wrap='.join(wrapped), override_options: barely_optimized),
     suite: 'unit', protocol: 'exitcode', timeout: 120)

@@ -6,8 +6,8 @@
  */
 #include "tests/port/port_test.h"
 
-#include <stdatomic.h>
-#include <time.h>
+#include <stdlib.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <corosync/cpg.h>
@@ -17,10 +17,26 @@
 #include "common/bytes.h"
 #include "daemon/port/cluster/cpg.h"
 #include "tests/fakes/corosync.h"
+#include "tests/port/watched.h"
+#include "tests/unit/runner.h"
 
-#define SOON_MS	  50
-#define POLL_MS	  1
-#define POLLS_MAX 10000
+#define POLL_MS	     1
+#define DELIVERY_NS  (2 * PORT_TEST_TIMEOUT_NS)
+#define NO_PROCESS   0x7fffffff
+#define CONNECTED    "debug: connected to corosync as node 1"
+#define TRACKING     "debug: connected to corosync's quorum service"
+#define ENDED(why)   "warning: the connection to corosync has ended (" why "): connecting again"
+#define QUORUM_ENDED "warning: connecting to corosync's quorum service again"
+#define REFUSED	     "error: another mirrorlogd of node 1 is in the cluster (process 1): this one stops"
+
+static struct port_test *test;
+static struct cpg_port *port;
+
+static void port_close(void)
+{
+	cpg_port_close(port);
+	port = NULL;
+}
 
 /* --- what corosync tells --- */
 
@@ -47,14 +63,15 @@ static size_t length(const struct cpg_address *list)
 static void group_changes(const struct cpg_address *members, const struct cpg_address *left,
 			  const struct cpg_address *joined)
 {
-	corosync.cpg.cpg_confchg_fn(1, NULL, members, length(members), left, length(left), joined,
-				    length(joined));
+	corosync.cpg.cpg_confchg_fn(corosync.cpg_handle, NULL, members, length(members), left, length(left),
+				    joined, length(joined));
 }
 
 /* The ring has the nodes 1 to `count`. */
 static void ring_of(uint64_t seq, uint32_t count)
 {
-	corosync.cpg.cpg_totem_confchg_fn(1, (struct cpg_ring_id){.nodeid = NODE, .seq = seq}, count,
+	corosync.cpg.cpg_totem_confchg_fn(corosync.cpg_handle,
+					  (struct cpg_ring_id){.nodeid = NODE, .seq = seq}, count,
 					  (const uint32_t[]){1, 2, 3, 4});
 }
 
@@ -65,8 +82,8 @@ static void ring_is(uint64_t seq)
 
 static void quorum_is(bool quorate, uint64_t seq)
 {
-	corosync.quorum.quorum_notify_fn(1, quorate, (struct quorum_ring_id){.nodeid = NODE, .seq = seq}, 0,
-					 NULL);
+	corosync.quorum.quorum_notify_fn(corosync.quorum_handle, quorate,
+					 (struct quorum_ring_id){.nodeid = NODE, .seq = seq}, 0, NULL);
 }
 
 /* A frame of this node comes back through the order. */
@@ -74,46 +91,38 @@ static void deliver(unsigned frame)
 {
 	struct sent_frame *sent = &corosync.frames[frame];
 
-	corosync.cpg.cpg_deliver_fn(1, NULL, NODE, (uint32_t)getpid(), sent->bytes, sent->size);
+	corosync.cpg.cpg_deliver_fn(corosync.cpg_handle, NULL, NODE, (uint32_t)getpid(), sent->bytes,
+				    sent->size);
 }
 
 /* --- the port --- */
 
-static void wait_for(struct port_test *test, atomic_uint *counter, unsigned value)
-{
-	for (int i = 0; i < POLLS_MAX && *counter < value; i++)
-		port_test_run_for(test, POLL_MS);
-	assert_int_equal(*counter, value);
-}
-
-static struct cpg_port *port_open(struct port_test *test)
+static void port_open(void)
 {
 	const struct cpg_port_config config = {.node = NODE,
 					       .refused_fn = port_test_called,
-					       .delivery_ns = corosync.delivery_ns != 0
-								  ? corosync.delivery_ns
-								  : PORT_TEST_TIMEOUT_NS * 2};
-	struct cpg_port *port = NULL;
-
+					       .delivery_ns = DELIVERY_NS};
 	assert_int_equal(cpg_port_open(&test->config, &config, &port), 0);
-	return port;
+}
+
+static void port_connected(void)
+{
+	port_open();
+	expect_line(test, CONNECTED);
+	expect_line(test, TRACKING);
 }
 
 /* The port is in the group with node 2, in ring 4, with quorum: two events. */
-static struct cpg_port *port_with_node_2(struct port_test *test)
+static void port_with_node_2(void)
 {
-	struct cpg_port *port = port_open(test);
-
-	wait_for(test, &corosync.joins, 1);
-	wait_for(test, &corosync.tracks, 1);
+	port_connected();
 	group_changes(LIST(SELF, PROCESS(2)), NOBODY, LIST(SELF));
 	ring_is(4);
 	quorum_is(true, 4);
 	assert_int_equal(test->event_count, 2);
-	return port;
 }
 
-static void frame_send(struct cpg_port *port, const char *text)
+static void frame_send(const char *text)
 {
 	const struct effect effect = {.type = EFFECT_SEND,
 				      .send = {.bytes = (const uint8_t *)text, .size = strlen(text)}};
@@ -122,7 +131,7 @@ static void frame_send(struct cpg_port *port, const char *text)
 }
 
 /* `members` is a text like "123". */
-static void assert_view(const struct port_test *test, size_t number, const char *members, bool quorate)
+static void assert_view(size_t number, const char *members, bool quorate)
 {
 	const struct event *event = &test->events[number].event;
 
@@ -134,7 +143,7 @@ static void assert_view(const struct port_test *test, size_t number, const char 
 	assert_int_equal(event->view.quorate, quorate);
 }
 
-static void assert_delivered(const struct port_test *test, size_t number, const char *text)
+static void assert_delivered(size_t number, const char *text)
 {
 	const struct event *event = &test->events[number].event;
 
@@ -147,133 +156,116 @@ static void assert_delivered(const struct port_test *test, size_t number, const 
 
 static int setup(void **state)
 {
-	memset(&corosync, 0, sizeof(corosync));
-	return port_test_setup(state);
+	watched_begin();
+	corosync = (struct fake_corosync){.may_change_handles_fn = watched_holds_mutex};
+	(void)port_test_setup(state);
+	test = *state;
+	return 0;
 }
 
-/* Frames have to be delivered soon. */
-static int setup_hasty(void **state)
+static int teardown(void **state)
 {
-	int error = setup(state);
-
-	corosync.delivery_ns = SOON_MS * UINT64_C(1000000);
-	return error;
+	port_close();
+	watched_end(test->config.loop);
+	return port_test_teardown(state);
 }
+
+TEST_SETUP(setup);
+TEST_TEARDOWN(teardown);
 
 /* --- views --- */
 
-static void quorum_counts_for_its_ring_only(void **state)
+TEST(quorum_counts_for_its_ring_only)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
-	assert_view(test, 0, "12", false);
-	assert_view(test, 1, "12", true);
+	port_with_node_2();
+	assert_view(0, "12", false);
+	assert_view(1, "12", true);
 	/* Quorum tells of a new ring before CPG does. */
 	quorum_is(true, 5);
-	assert_view(test, 2, "12", false);
+	assert_view(2, "12", false);
 	ring_is(5);
-	assert_view(test, 3, "12", true);
+	assert_view(3, "12", true);
 	quorum_is(false, 5);
-	assert_view(test, 4, "12", false);
+	assert_view(4, "12", false);
+	corosync.quorum.quorum_notify_fn(corosync.quorum_handle, 1, (struct quorum_ring_id){2, 5}, 0, NULL);
 	assert_int_equal(test->event_count, 5);
-	cpg_port_close(port);
 }
 
-static void one_ring_change_is_one_view(void **state)
+TEST(one_ring_change_is_one_view)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
+	port_with_node_2();
 	group_changes(LIST(SELF), LIST(NODE_DOWN(2)), NOBODY);
 	group_changes(LIST(SELF, PROCESS(3), PROCESS(4)), NOBODY, LIST(NODE_UP(3), NODE_UP(4)));
 	group_changes(LIST(SELF, PROCESS(3)), LIST(DIED(4)), NOBODY);
 	assert_int_equal(test->event_count, 2);
 	ring_is(5);
 	assert_int_equal(test->event_count, 3);
-	assert_view(test, 2, "13", false);
-	cpg_port_close(port);
+	assert_view(2, "13", false);
+	assert_int_equal(cpg_port_departures(port).down, node_bit(2));
 }
 
-static void joins_and_leaves_within_a_ring_are_told_at_once(void **state)
+TEST(joins_and_leaves_within_a_ring_are_told_at_once)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
+	port_with_node_2();
 	group_changes(LIST(SELF, PROCESS(2), PROCESS(3)), NOBODY, LIST(JOINED(3)));
-	assert_view(test, 2, "123", true);
+	assert_view(2, "123", true);
 	group_changes(LIST(SELF, PROCESS(3)), LIST(DIED(2)), NOBODY);
-	assert_view(test, 3, "13", true);
-	cpg_port_close(port);
+	assert_view(3, "13", true);
 }
 
 /* It has missed messages, although the members are the same as before. */
-static void node_that_left_and_came_back_in_one_change_is_seen_to_leave(void **state)
+TEST(node_that_left_and_came_back_in_one_change_is_seen_to_leave)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
+	port_with_node_2();
 	group_changes(LIST(SELF), LIST(NODE_DOWN(2)), NOBODY);
 	group_changes(LIST(SELF, PROCESS(2)), NOBODY, LIST(NODE_UP(2)));
 	ring_is(5);
-	assert_view(test, 2, "1", false);
-	assert_view(test, 3, "12", false);
+	assert_view(2, "1", false);
+	assert_view(3, "12", false);
 	assert_int_equal(test->event_count, 4);
-	cpg_port_close(port);
 }
 
 /* The former daemon was killed and cannot finish exiting: CPG counts both for a while. */
-static void next_daemon_of_a_node_is_another_member(void **state)
+TEST(next_daemon_of_a_node_is_another_member)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
+	port_with_node_2();
 	group_changes(LIST(SELF, PROCESS(2), NEXT(2)), NOBODY, LIST(NEXT(2)));
-	assert_view(test, 2, "1", false);
-	assert_view(test, 3, "12", true);
+	assert_view(2, "1", false);
+	assert_view(3, "12", true);
 	group_changes(LIST(SELF, NEXT(2)), LIST(DIED(2)), NOBODY);
 	assert_int_equal(test->event_count, 4);
-	cpg_port_close(port);
 }
 
 /* Node 3 has died while a ring with it was synchronized, and CPG announces it for the next ring, which lacks it. */
-static struct cpg_port *port_with_false_member(struct port_test *test)
+static void port_with_false_member(void)
 {
-	struct cpg_port *port = port_with_node_2(test);
-
+	port_with_node_2();
 	group_changes(LIST(SELF, PROCESS(2), PROCESS(3)), NOBODY, LIST(NODE_UP(3)));
 	ring_of(5, 2);
 	quorum_is(true, 5);
-	assert_view(test, 2, "123", false);
-	assert_view(test, 3, "12", false);
-	assert_view(test, 4, "12", true);
+	assert_view(2, "123", false);
+	assert_view(3, "12", false);
+	assert_view(4, "12", true);
 	assert_int_equal(test->event_count, 5);
-	return port;
 }
 
-static void node_outside_the_ring_is_no_member(void **state)
+TEST(node_outside_the_ring_is_no_member)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_false_member(test);
-
+	port_with_false_member();
 	group_changes(LIST(SELF, PROCESS(3)), LIST(DIED(2)), NOBODY);
-	assert_view(test, 5, "1", true);
+	assert_view(5, "1", true);
 	group_changes(LIST(SELF), LIST(DIED(3)), NOBODY);
 	assert_int_equal(test->event_count, 6);
 	assert_int_equal(cpg_port_departures(port).down, node_bit(3));
 	assert_int_equal(cpg_port_departures(port).ended, node_bit(2));
-	cpg_port_close(port);
 }
 
 /* CPG lists its process already, and so announces nothing. */
-static void false_member_that_returns_to_the_ring_is_a_new_member(void **state)
+TEST(false_member_that_returns_to_the_ring_is_a_new_member)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_false_member(test);
-
+	port_with_false_member();
 	ring_of(6, 3);
-	assert_view(test, 5, "123", false);
-	cpg_port_close(port);
+	assert_view(5, "123", false);
 }
 
 /* The name that release 0.7 gives to a view of this node and node 2. */
@@ -294,66 +286,65 @@ static uint64_t released_name(uint64_t seq)
 	return XXH64(bytes, sizeof(bytes), 0);
 }
 
-static void view_has_the_name_that_release_0_7_gives_it(void **state)
+TEST(view_has_the_name_that_release_0_7_gives_it)
 {
-	struct cpg_port *port = port_with_node_2(*state);
-
-	frame_send(port, "one");
+	port_with_node_2();
+	frame_send("one");
 	assert_int_equal(bytes_get_u64(corosync.frames[0].bytes), released_name(4));
-	cpg_port_close(port);
 }
 
 /* A node that has joined the ring later does not list it. */
-static void false_member_does_not_count_for_the_name_of_a_view(void **state)
+TEST(false_member_does_not_count_for_the_name_of_a_view)
 {
-	struct cpg_port *port = port_with_false_member(*state);
-
-	frame_send(port, "one");
+	port_with_false_member();
+	frame_send("one");
 	assert_int_equal(bytes_get_u64(corosync.frames[0].bytes), released_name(5));
-	cpg_port_close(port);
 }
 
 /* --- frames --- */
 
-static void frame_waits_while_corosync_is_busy(void **state)
+TEST(frame_waits_while_corosync_is_busy)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
-	corosync.busy_left = 3;
-	frame_send(port, "one");
+	port_with_node_2();
+	corosync_fail("cpg_mcast_joined", CS_ERR_INTERRUPT, 3);
+	frame_send("replaced");
+	frame_send("one");
+	ring_is(5);
 	assert_int_equal(corosync.frame_count, 0);
-	while (corosync.frame_count == 0)
-		port_test_run_for(test, POLL_MS);
+	assert_int_equal(watched_timers(test->config.loop), 2);
+	run_until(test, corosync.frame_count == 1);
+	corosync.frames[1] = (struct sent_frame){.size = 15};
+	memcpy(corosync.frames[1].bytes, corosync.frames[0].bytes, 15);
+	deliver(1);
 	deliver(0);
-	assert_delivered(test, 2, "one");
-	cpg_port_close(port);
+	assert_delivered(3, "one");
+	assert_int_equal(watched_timers(test->config.loop), 0);
+	/* Neither an earlier frame nor that of another node counts as its delivery. */
+	frame_send("two");
+	deliver(0);
+	corosync.cpg.cpg_deliver_fn(corosync.cpg_handle, NULL, 2, 102, corosync.frames[1].bytes, 19);
+	assert_int_equal(watched_timers(test->config.loop), 1);
 }
 
-static void frame_is_lost_with_its_view(void **state)
+TEST(frame_is_lost_with_its_view)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
-	frame_send(port, "one");
+	port_with_node_2();
+	frame_send("one");
 	group_changes(LIST(SELF, PROCESS(2), PROCESS(3)), NOBODY, LIST(JOINED(3)));
 	deliver(0);
 	assert_int_equal(test->event_count, 3);
-	assert_int_equal(corosync.frame_count, 1);
-	frame_send(port, "one again");
+	assert_true(corosync.frame_count == 1 && watched_timers(test->config.loop) == 0);
+	frame_send("one again");
 	deliver(1);
-	assert_delivered(test, 3, "one again");
-	cpg_port_close(port);
+	assert_delivered(3, "one again");
 }
 
 /* The core sees no new view and does not send the frame again. corosync may have dropped it while the
  * ring formed. */
-static void frame_survives_a_ring_change_without_new_members(void **state)
+TEST(frame_survives_a_ring_change_without_new_members)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
-	frame_send(port, "one");
+	port_with_node_2();
+	frame_send("one");
 	quorum_is(true, 5);
 	ring_is(5);
 	assert_int_equal(test->event_count, 4);
@@ -361,154 +352,208 @@ static void frame_survives_a_ring_change_without_new_members(void **state)
 	deliver(0);
 	assert_int_equal(test->event_count, 4);
 	deliver(1);
-	assert_delivered(test, 4, "one");
+	assert_delivered(4, "one");
 	/* The same ring is told twice when a port joins. */
-	frame_send(port, "two");
+	frame_send("two");
 	ring_is(5);
 	assert_int_equal(corosync.frame_count, 3);
-	cpg_port_close(port);
 }
 
 /* corosync drops a message without an error when it may not send. */
-static void undelivered_frame_ends_in_joining_again(void **state)
+TEST(undelivered_frame_ends_in_joining_again)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
-	frame_send(port, "one");
-	port_test_run(test, 3);
-	assert_view(test, 2, "", false);
-	wait_for(test, &corosync.joins, 2);
+	port_with_node_2();
+	watched.short_timer_ns = DELIVERY_NS;
+	corosync_fail("cpg_mcast_joined", CS_ERR_TRY_AGAIN, 1000);
+	frame_send("one");
+	expect_line(test, ENDED("a message was not delivered"));
+	expect_line(test, CONNECTED);
+	assert_view(2, "", false);
+	frame_send("in no view");
+	assert_int_equal(watched_timers(test->config.loop), 0);
 	assert_int_equal(corosync.finalizes, 1);
 	group_changes(LIST(SELF, PROCESS(2)), NOBODY, LIST(SELF));
 	ring_is(4);
-	assert_view(test, 3, "12", true);
-	cpg_port_close(port);
-}
-
-static void delivered_frame_does_not_end_the_connection(void **state)
-{
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
-	frame_send(port, "one");
-	deliver(0);
-	port_test_run_for(test, 3 * SOON_MS);
-	assert_int_equal(test->event_count, 3);
-	cpg_port_close(port);
+	assert_view(3, "12", true);
 }
 
 /* --- the connection --- */
 
-static void loop_runs_while_corosync_stands_still(void **state)
+/* The port then leaves its memory to the threads, so the test needs a process of its own. */
+TEST(loop_runs_and_ends_while_corosync_stands_still)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-	uint64_t begin_ns = port_test_now_ns();
+	int status = -1;
 
-	corosync.hangs = true;
-	frame_send(port, "one");
-	port_test_run(test, 3);
-	wait_for(test, &corosync.finalizes, 1);
-	port_test_run_for(test, POLL_MS);
-	assert_int_equal(corosync.joins, 1);
-	assert_true(port_test_now_ns() - begin_ns < PORT_TEST_TIMEOUT_NS / 2);
+	if (fork() != 0) {
+		assert_true(wait(&status) > 0 && status == 0);
+		return;
+	}
+	(void)setenv("CMOCKA_TEST_ABORT", "1", 1);
+	port_with_node_2();
+	corosync.hangs = watched.is_impatient = true;
+	watched.short_timer_ns = DELIVERY_NS;
+	frame_send("one");
+	run_until(test, corosync.finalizes == 1);
+	assert_view(2, "", false);
+	port_close();
+	assert_int_equal(take_lines("warning: not waiting for a service that does not answer"), 2);
 	corosync.hangs = false;
-	wait_for(test, &corosync.joins, 2);
-	cpg_port_close(port);
+	run_until(test, port_test_thread_count() == 1);
+	_exit(0);
 }
 
-static void second_daemon_of_this_node_has_to_stop(void **state)
+TEST(each_step_of_a_connection_may_fail)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port;
+	static const struct {
+		const char *function;
+		cs_error_t error;
+		unsigned failures, retries, sleeps;
+	} cases[] = {{"cpg_model_initialize", CS_ERR_LIBRARY, 3, 3, 0},
+		     {"cpg_local_get", CS_ERR_LIBRARY, 1, 1, 0},
+		     {"cpg_fd_get", CS_ERR_LIBRARY, 1, 1, 0},
+		     {"cpg_iteration_initialize", CS_ERR_LIBRARY, 1, 0, 0},
+		     {"cpg_join", CS_ERR_LIBRARY, 1, 1, 0},
+		     {"cpg_join", CS_ERR_TRY_AGAIN, 22, 1, 21},
+		     {"quorum_model_initialize", CS_ERR_LIBRARY, 1, 1, 0},
+		     {"quorum_fd_get", CS_ERR_LIBRARY, 1, 1, 0},
+		     {"quorum_trackstart", CS_ERR_LIBRARY, 1, 1, 0}};
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		corosync.connections = corosync.joins = watched.sleeps = 0;
+		corosync_fail(cases[i].function, cases[i].error, (int)cases[i].failures);
+		port_connected();
+		port_close();
+		assert_int_equal(corosync.connections, 2 + cases[i].retries);
+		assert_true(corosync.joins == 1 && watched.sleeps == cases[i].sleeps);
+		assert_int_equal(take_lines("debug: waiting for corosync"), i == 0);
+	}
+	corosync.connections = 0;
+	corosync.lacks_provider = true;
+	port_open();
+	run_until(test, corosync.connections > 4);
+	corosync.lacks_provider = false;
+	expect_line(test, TRACKING);
+	assert_int_equal(
+	    take_lines("error: corosync has no quorum provider, so this node never has quorum: *"), 1);
+}
 
-	corosync.member_pid = 1; /* a process that lives */
-	port = port_open(test);
+static void rival_joins(void *)
+{
+	group_changes(LIST(SELF, NEXT(NODE), PROCESS(2)), NOBODY, LIST(NEXT(NODE)));
+}
+
+/* One turn of the loop takes 32 messages. `ended` are the lines for an error, for a hang-up, and for a failed poll. */
+static void try_reading(const char *function, const _Atomic uint64_t *handle, const char *connected,
+			const char *const ended[3])
+{
+	corosync.dispatch_fn = port_test_called;
+	corosync.dispatch_context = test;
+	corosync.pending = 40;
+	corosync_fail(function, CS_ERR_INTERRUPT, 1);
+	corosync_make_readable(*handle);
+	port_test_run_calls(test, test->calls + 1);
+	assert_int_equal(corosync.pending, 8);
+	run_until(test, corosync.failures == 0);
+	corosync_fail(function, CS_ERR_LIBRARY, 1);
+	assert_false(take_line("warning: *"));
+	corosync_make_readable(*handle);
+	expect_line(test, connected);
+	assert_int_equal(take_lines(ended[0]), 1);
+	watched.failing_call = 1;
+	corosync_hang_up(*handle);
+	expect_line(test, ended[1]);
+	expect_line(test, ended[2]);
+	run_until(test, take_line(connected));
+	expect_line(test, connected);
+}
+
+TEST(a_lost_connection_is_made_again)
+{
+	port_with_node_2();
+	try_reading("quorum_dispatch", &corosync.quorum_handle, TRACKING,
+		    (const char *[]){QUORUM_ENDED, QUORUM_ENDED, QUORUM_ENDED});
+	assert_view(2, "12", false);
+	frame_send("one");
+	try_reading("cpg_dispatch", &corosync.cpg_handle, CONNECTED,
+		    (const char *[]){ENDED("CS_ERR_LIBRARY"), ENDED("the connection was closed"),
+				     ENDED("no memory for the connection")});
+	assert_view(3, "", false);
+	assert_true(test->event_count == 4 && watched_timers(test->config.loop) == 0);
+}
+
+TEST(a_broken_connection_reports_and_sends_nothing)
+{
+	port_with_node_2();
+	frame_send("one");
+	corosync_fail("cpg_mcast_joined", CS_ERR_LIBRARY, 1);
+	frame_send("two");
+	assert_true(take_line(ENDED("CS_ERR_LIBRARY")));
+	frame_send("three");
+	deliver(0);
+	group_changes(LIST(SELF), LIST(DIED(2)), NOBODY);
+	ring_of(5, 1);
+	assert_true(test->event_count == 2 && corosync.frame_count == 1);
+}
+
+TEST(second_daemon_of_this_node_has_to_stop)
+{
+	corosync.member = (struct cpg_address){.nodeid = NODE, .pid = 1}; /* a process that lives */
+	port_open();
 	port_test_run_calls(test, 1);
-	assert_int_equal(corosync.joins, 0);
+	assert_true(take_line(REFUSED) && corosync.joins == 0 && !take_line(CONNECTED));
+	port_close();
+
+	/* It has joined after this one asked. */
+	corosync.member.nodeid = 2;
+	port_connected();
+	group_changes(LIST(SELF, {.nodeid = NODE, .pid = 1}), NOBODY, LIST(SELF));
+	group_changes(LIST(SELF, {.nodeid = NODE, .pid = 1}), NOBODY, NOBODY);
+	ring_of(4, 1);
+	corosync.frames[0].size = FRAME_ROOM;
+	deliver(0);
+	assert_true(take_line(REFUSED) && test->calls == 2 && !cpg_port_is_without(port, 2));
 	assert_int_equal(test->event_count, 0);
-	cpg_port_close(port);
+}
+
+TEST(a_daemon_that_has_ended_is_no_rival)
+{
+	const pid_t zombie = fork(), pids[] = {zombie, NO_PROCESS, getpid()};
+
+	if (zombie == 0)
+		_exit(0);
+	assert_int_equal(waitid(P_PID, (id_t)zombie, &(siginfo_t){0}, WEXITED | WNOWAIT), 0);
+	for (size_t i = 0; i < 3; i++) {
+		watched.sleeps = 0;
+		corosync.member = (struct cpg_address){.nodeid = NODE, .pid = (uint32_t)pids[i]};
+		port_connected();
+		assert_int_equal(watched.sleeps, i < 2 ? 20 : 0);
+		ring_is(4);
+		group_changes(LIST(SELF, corosync.member), NOBODY, LIST(SELF));
+		assert_view(i, "1", false);
+		port_close();
+	}
+	assert_int_equal(wait(NULL), zombie);
 }
 
 /* The other nodes have forgotten what this daemon said. */
-static void first_daemon_joins_again_after_a_second_one(void **state)
+TEST(first_daemon_joins_again_after_a_second_one)
 {
-	struct port_test *test = *state;
-	struct cpg_port *port = port_with_node_2(test);
-
-	group_changes(LIST(SELF, NEXT(NODE), PROCESS(2)), NOBODY, LIST(NEXT(NODE)));
-	wait_for(test, &corosync.joins, 2);
-	assert_view(test, 2, "", false);
-	assert_int_equal(test->calls, 0);
-	cpg_port_close(port);
+	port_with_node_2();
+	corosync.dispatch_fn = rival_joins;
+	corosync.pending = 2;
+	corosync_hang_up(corosync.cpg_handle);
+	expect_line(test, CONNECTED);
+	assert_true(take_line(ENDED("a second daemon of this node joined the group")));
+	assert_view(2, "", false);
+	assert_true(test->calls == 0 && corosync.pending == 1);
 }
 
-static void flush_offers_the_last_frame_until_it_is_taken(void **state)
+TEST(flush_offers_the_last_frame_for_a_while)
 {
-	struct cpg_port *port = port_with_node_2(*state);
-
-	corosync.busy_left = 3;
-	frame_send(port, "exit");
-	assert_int_equal(corosync.frame_count, 0);
+	port_with_node_2();
+	corosync_fail("cpg_mcast_joined", CS_ERR_TRY_AGAIN, 203);
+	frame_send("exit");
 	cpg_port_flush(port);
-	assert_int_equal(corosync.frame_count, 1);
-	cpg_port_close(port);
-}
-
-/* Otherwise both connections can get the same handle, and one of them stays in its group unusable. */
-static void two_groups_never_create_handles_at_once(void **state)
-{
-	struct port_test *test = *state;
-	struct cpg_port *first, *second;
-
-	corosync.slow_handles = true;
-	first = port_open(test);
-	second = port_open(test);
-	wait_for(test, &corosync.joins, 2);
-	wait_for(test, &corosync.tracks, 2);
-	cpg_port_close(first);
-	cpg_port_close(second);
-	assert_int_equal(corosync.overlaps, 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test_setup_teardown(quorum_counts_for_its_ring_only, setup, port_test_teardown),
-	    cmocka_unit_test_setup_teardown(one_ring_change_is_one_view, setup, port_test_teardown),
-	    cmocka_unit_test_setup_teardown(joins_and_leaves_within_a_ring_are_told_at_once, setup,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(node_that_left_and_came_back_in_one_change_is_seen_to_leave,
-					    setup, port_test_teardown),
-	    cmocka_unit_test_setup_teardown(next_daemon_of_a_node_is_another_member, setup,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(node_outside_the_ring_is_no_member, setup, port_test_teardown),
-	    cmocka_unit_test_setup_teardown(false_member_that_returns_to_the_ring_is_a_new_member, setup,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(view_has_the_name_that_release_0_7_gives_it, setup,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(false_member_does_not_count_for_the_name_of_a_view, setup,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(two_groups_never_create_handles_at_once, setup,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(flush_offers_the_last_frame_until_it_is_taken, setup,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(frame_waits_while_corosync_is_busy, setup, port_test_teardown),
-	    cmocka_unit_test_setup_teardown(frame_is_lost_with_its_view, setup, port_test_teardown),
-	    cmocka_unit_test_setup_teardown(frame_survives_a_ring_change_without_new_members, setup,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(undelivered_frame_ends_in_joining_again, setup_hasty,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(delivered_frame_does_not_end_the_connection, setup_hasty,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(loop_runs_while_corosync_stands_still, setup_hasty,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(second_daemon_of_this_node_has_to_stop, setup,
-					    port_test_teardown),
-	    cmocka_unit_test_setup_teardown(first_daemon_joins_again_after_a_second_one, setup,
-					    port_test_teardown),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	assert_true(corosync.frame_count == 0 && watched.sleeps == 200);
+	cpg_port_flush(port);
+	assert_true(corosync.frame_count == 1 && watched.sleeps == 203);
 }

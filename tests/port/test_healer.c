@@ -43,7 +43,8 @@ static void assert_end(struct port_test *test, unsigned token, int status, int n
 	const struct event *event = &test->events[test->event_count].event;
 
 	children[token].request.ended_fn(children[token].request.context, status, number,
-					 "warning\nmirrorlogctl: last line\n");
+					 status == 0 ? "warning\nlast line"
+						     : "warning\nmirrorlogctl: last line\n");
 	assert_true(event->type == EVENT_HEALED && event->token == token);
 	assert_int_equal(event->healed.error, status == 0 ? 0 : -EIO);
 	assert_int_equal(strncmp(event->healed.text, text, strlen(text)), 0);
@@ -80,4 +81,5 @@ TEST_WITH(each_attempt_is_answered_or_killed, port_test_setup, port_test_teardow
 	assert_end(test, 4, 1, 0, "last line");
 	healer_free(healer);
 	healer_free(NULL);
+	memset(children, 0, sizeof(children)); /* its pointers would hide leaks */
 }

@@ -6,7 +6,7 @@
 #include "daemon/identity/node_id.h"
 #include "daemon/port/system/open_mirrors.h"
 #include "daemon/port/system/table_files.h"
-#include "tests/port/port_test.h"
+#include "tests/port/watched.h"
 #include "tests/unit/runner.h"
 
 TEST_SETUP(port_test_setup);
@@ -33,14 +33,13 @@ int __wrap_cluster_node_id_poll(bool corosync, node_id_t *ret_node)
 
 static void on_done(void *context, int error, node_id_t node)
 {
-	assert_int_equal(error, 0);
-	found = node;
+	found = error == 0 ? node : (node_id_t)error;
 	port_test_called(context);
 }
 
 static node_id_t id_after(struct port_test *test, unsigned polls, int error)
 {
-	const struct options options = {.run_dir = test->dir, .cluster = CLUSTER_COROSYNC};
+	const struct options options = {.run_dir = test->config.run_dir, .cluster = CLUSTER_COROSYNC};
 	struct node_id_search search = {.loop = test->config.loop,
 					.options = &options,
 					.done_fn = on_done,
@@ -49,9 +48,27 @@ static node_id_t id_after(struct port_test *test, unsigned polls, int error)
 	silent_polls = polls;
 	silence = error;
 	port_test_write(test, "node", &(char){'0' + FORMER_ID}, 1);
+	test->calls = 0;
 	node_id_find(&search);
-	port_test_run_calls(test, test->calls + 1);
+	port_test_run_calls(test, 1);
 	return found;
+}
+
+TEST(an_answer_is_remembered_and_an_error_is_final)
+{
+	struct port_test *test = *state;
+	char text[2];
+
+	assert_int_equal(id_after(test, 1, -ENOTCONN), NEW_ID);
+	port_test_read(test, "node", text, sizeof(text));
+	assert_memory_equal(text, "2\n", sizeof(text));
+	assert_int_equal(id_after(test, UINT_MAX, -EACCES), (node_id_t)-EACCES);
+	assert_int_equal(take_lines("*"), 0);
+	assert_int_equal(id_after(test, 1, -EOPNOTSUPP), (node_id_t)-EOPNOTSUPP);
+	assert_true(take_line("error: --cluster=corosync is not built in, only --cluster=none"));
+	test->config.run_dir = "/dev/null";
+	assert_int_equal(id_after(test, SLOW_POLLS, -ENOTCONN), NEW_ID);
+	assert_true(take_line("warning: /dev/null/node: Not a directory"));
 }
 
 TEST(only_an_idle_node_waits_for_a_slow_corosync)

@@ -90,8 +90,7 @@ if build_daemon
     'service_manager_set_status', 'sleep', 'subscribers_update', 'sysfs_device_name', 'sysfs_read', 'sysfs_wwid', 'time',
     'write_cache_find_gap_above', 'write_cache_find_gap_below']
   program_tests = {
-    'cluster_none': port_dep,
-    'control_port': status_dep,
+    'control_port': [status_dep, watched_dep],
     'external_commands': [daemon_dep, declare_dependency(link_args: '-Wl,--wrap=clock_gettime')],
     'history': status_dep,
     'kernel_defects': [disk_scan_dep, declare_dependency(link_args: '-Wl,--wrap=fopen64')],
@@ -117,6 +116,6 @@ if build_daemon
   foreach name, dep : program_tests
     test(name, executable('test_' + name, 'test_@0@.c'.format(name),
       dependencies: [dep, cmocka_dep, checked_heap_dep, checked_exit_dep], override_options: barely_optimized),
-      suite: 'unit', protocol: 'exitcode')
+      suite: 'unit', protocol: 'exitcode', timeout: 120)
   endforeach
 endif

@@ -11,9 +11,12 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/duration.h"
 #include "daemon/port/control/control.h"
 #include "daemon/status/managed_json.h"
 #include "protocol/local/control.h"
+#include "tests/port/watched.h"
+#include "tests/unit/runner.h"
 
 #define PATIENCE_NS	    UINT64_C(30000000000)
 #define ANSWER_BYTES	    65536
@@ -24,12 +27,13 @@ struct fixture {
 	qb_loop_t *loop;
 	struct control *control;
 	char dir[32];
-	bool starting;
+	bool starting, lacks_memory, is_tracing;
 	unsigned commands;
 	struct control_request command; /* the last one; its name is in `name` */
 	char name[MIRROR_NAME_BYTES];
 	uint64_t token, ended_token;
 	bool answer_at_once;
+	struct control_result result;
 	int core_error, external_error;		 /* of the answers that come at once */
 	struct control_request external_request; /* the last one */
 	struct {
@@ -44,7 +48,7 @@ static void core_answer(struct fixture *fixture, uint64_t token, int error, cons
 {
 	const struct effect effect = {.type = EFFECT_ANSWER,
 				      .token = token,
-				      .answer = {.error = error, .text = text}};
+				      .answer = {.error = error, .text = text, .result = fixture->result}};
 
 	control_answer(fixture->control, &effect);
 }
@@ -72,9 +76,10 @@ static void on_event(void *context, const struct event *event)
 static struct core_status *on_status(void *context)
 {
 	const struct fixture *fixture = context;
-	struct core_status *status = calloc(1, sizeof(*status));
+	struct core_status *status = fixture->lacks_memory ? NULL : calloc(1, sizeof(*status));
 
-	assert_non_null(status);
+	if (status == NULL)
+		return NULL;
 	status->starting = fixture->starting;
 	if (fixture->starting) {
 		status_explain(&status->trouble, REASON_COROSYNC, "waiting for corosync");
@@ -113,16 +118,27 @@ static bool lacks_daemon(void *, node_id_t node)
 	return node == NODE_WITHOUT_DAEMON;
 }
 
+static bool set_trace(void *context, bool is_on)
+{
+	struct fixture *fixture = context;
+	bool was_on = fixture->is_tracing;
+
+	fixture->is_tracing = is_on;
+	return was_on != is_on;
+}
+
 static int set_up(void **state)
 {
 	const struct control_source source = {.status_new = on_status,
 					      .status_json = on_status_json,
 					      .external_command = on_external_command,
-					      .lacks_daemon = lacks_daemon};
+					      .lacks_daemon = lacks_daemon,
+					      .set_trace = set_trace};
 	struct fixture *fixture = calloc(1, sizeof(*fixture));
 	struct port_config config;
 
 	assert_non_null(fixture);
+	watched_begin();
 	(void)strcpy(fixture->dir, "/tmp/test-control-XXXXXX");
 	assert_non_null(mkdtemp(fixture->dir));
 	fixture->loop = qb_loop_create();
@@ -145,12 +161,16 @@ static int tear_down(void **state)
 		close(fixture->client.fd);
 	}
 	control_close(fixture->control);
+	watched_end(fixture->loop);
 	qb_loop_destroy(fixture->loop);
 	/* Empty when the socket is gone, as it has to be. */
 	assert_int_equal(rmdir(fixture->dir), 0);
 	free(fixture);
 	return 0;
 }
+
+TEST_SETUP(set_up);
+TEST_TEARDOWN(tear_down);
 
 /* --- clients --- */
 
@@ -222,7 +242,7 @@ static const char *ask(struct fixture *fixture, const char *line)
 	return converse(fixture, line, strlen(line), 1);
 }
 
-static void socket_is_for_root_alone(void **state)
+TEST(socket_is_for_root_alone)
 {
 	struct fixture *fixture = *state;
 	char path[64];
@@ -259,7 +279,7 @@ static void assert_member(struct json_object *object, const char *key, const cha
 
 /* --- requests --- */
 
-static void status_is_json(void **state)
+TEST(status_is_json)
 {
 	struct json_object *status = status_get(*state);
 
@@ -271,7 +291,7 @@ static void status_is_json(void **state)
 	json_object_put(status);
 }
 
-static void several_requests_in_one_piece(void **state)
+TEST(several_requests_in_one_piece)
 {
 	static const char text[] = "{\"command\":\"copy-pause\"}\nnonsense\n{\"command\":\"copy-resume\"}\n";
 	struct fixture *fixture = *state;
@@ -284,7 +304,7 @@ static void several_requests_in_one_piece(void **state)
 	assert_int_equal(fixture->command.type, CONTROL_COPY_RESUME);
 }
 
-static void commands_reach_the_core_whole(void **state)
+TEST(commands_reach_the_core_whole)
 {
 	struct fixture *fixture = *state;
 
@@ -311,7 +331,7 @@ static void commands_reach_the_core_whole(void **state)
 	assert_int_equal(fixture->command.change.disk.bytes[0], 1);
 }
 
-static void external_commands_bypass_the_managed_core(void **state)
+TEST(external_commands_bypass_the_managed_core)
 {
 	struct fixture *fixture = *state;
 
@@ -322,6 +342,15 @@ static void external_commands_bypass_the_managed_core(void **state)
 	fixture->external_error = -EBUSY;
 	assert_string_equal(ask(fixture, "{\"command\":\"fail-kept\"}\n"),
 			    "{\"ok\":false,\"error\":\"external\",\"code\":\"none\"}\n");
+	fixture->external_error = -EALREADY;
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"repair-pause\"}\n"), "\"unchanged\""));
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"repair-resume\"}\n"), "\"unchanged\""));
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"trace-off\"}\n"), "\"unchanged\""));
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"trace-on\"}\n"), "\"none\""));
+	assert_true(fixture->is_tracing);
+	fixture->lacks_memory = true;
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"status\"}\n"), "\"error\":\"out of memory\""));
+	assert_int_equal(take_lines("debug: mirrorlogctl asks: {\"command\":*}"), 6);
 	assert_int_equal(fixture->commands, 0);
 }
 
@@ -336,7 +365,7 @@ static void assert_confirm_dead(struct fixture *fixture, int core_error, int ext
 	assert_int_equal(fixture->external_request.node, 4000);
 }
 
-static void confirm_dead_succeeds_if_either_core_accepts_it(void **state)
+TEST(confirm_dead_succeeds_if_either_core_accepts_it)
 {
 	struct fixture *fixture = *state;
 
@@ -346,24 +375,34 @@ static void confirm_dead_succeeds_if_either_core_accepts_it(void **state)
 	assert_confirm_dead(fixture, -ENOENT, -EBUSY, "\"error\":\"external");
 	assert_confirm_dead(fixture, -EBUSY, 0, "\"ok\":true"); /* the node runs an older daemon */
 	assert_confirm_dead(fixture, -ENOENT, 0, "\"ok\":true");
+	/* The code of the managed core stays only if the other one has nothing to say. */
+	fixture->result = RESULT(RESULT_UNCHANGED);
+	assert_confirm_dead(fixture, 0, 0, "\"text\":\"\",\"code\":\"none\"");
+	assert_confirm_dead(fixture, 0, -EBUSY, "\"code\":\"unchanged\"");
+	assert_confirm_dead(fixture, -ENOENT, -EBUSY, "\"code\":\"none\"");
+	assert_confirm_dead(fixture, -ENOENT, -ENOENT, "\"code\":\"unchanged\"");
+	fixture->external_error = 0;
 	assert_non_null(strstr(ask(fixture, "{\"command\":\"grow\",\"name\":\"m\"}\n"),
 			       "\"error\":\"managed"));
 }
 
-static void a_node_that_writes_is_not_confirmed_for_external_tables(void **state)
+TEST(a_node_that_writes_is_not_confirmed_for_external_tables)
 {
 	struct fixture *fixture = *state;
 
 	fixture->core_error = -ETXTBSY;
 	assert_non_null(strstr(ask(fixture, "{\"command\":\"confirm-dead\",\"node\":2}\n"),
 			       "\"error\":\"managed"));
+	fixture->core_error = -ECANCELED;
+	(void)ask(fixture, "{\"command\":\"confirm-dead\",\"node\":2}\n");
+	assert_int_equal(take_lines("debug: mirrorlogctl is answered: refused, managed"), 2);
 	assert_int_equal(fixture->external_request.node, NODE_NONE);
 	fixture->core_error = 0;
 	(void)ask(fixture, "{\"command\":\"confirm-dead-forced\",\"node\":2}\n");
 	assert_int_equal(fixture->external_request.node, 2);
 }
 
-static void a_node_in_the_ring_is_confirmed_only_by_force(void **state)
+TEST(a_node_in_the_ring_is_confirmed_only_by_force)
 {
 	struct fixture *fixture = *state;
 
@@ -376,7 +415,7 @@ static void a_node_in_the_ring_is_confirmed_only_by_force(void **state)
 }
 
 /* The core takes its time: the client waits, and others are served meanwhile. */
-static void late_answers_find_their_client(void **state)
+TEST(late_answers_find_their_client)
 {
 	static const char pause[] = "{\"command\":\"copy-pause\"}\n{\"command\":\"dummy\"}\n";
 	struct fixture *fixture = *state;
@@ -400,7 +439,7 @@ static void late_answers_find_their_client(void **state)
 	close(slow);
 }
 
-static void error_without_text_has_that_of_its_number(void **state)
+TEST(error_without_text_has_that_of_its_number)
 {
 	struct fixture *fixture = *state;
 	int client = connect_to(fixture);
@@ -434,7 +473,7 @@ static void serve_other_clients(struct fixture *fixture)
 		json_object_put(status_get(fixture));
 }
 
-static void client_leaves_before_the_answer(void **state)
+TEST(client_leaves_before_the_answer)
 {
 	struct fixture *fixture = *state;
 	int client = client_with_command(fixture);
@@ -444,14 +483,16 @@ static void client_leaves_before_the_answer(void **state)
 	serve_other_clients(fixture);
 	assert_int_equal(fixture->commands, 1);
 	assert_int_equal(fixture->ended_token, 0);
+	assert_int_equal(watched_timers(fixture->loop), 1); /* only the other client can time out */
 	close(client);
 	serve_other_clients(fixture);
+	assert_true(take_line("debug: mirrorlogctl has ended while its command is pending"));
 	assert_int_equal(fixture->ended_token, fixture->token);
 	core_answer(fixture, fixture->token, 0, "");
 	json_object_put(status_get(fixture));
 }
 
-static void client_leaves_before_its_command_is_read(void **state)
+TEST(client_leaves_before_its_command_is_read)
 {
 	struct fixture *fixture = *state;
 
@@ -467,7 +508,7 @@ static void client_leaves_before_its_command_is_read(void **state)
 
 /* --- while the daemon starts --- */
 
-static void start_is_explained(void **state)
+TEST(start_is_explained)
 {
 	struct fixture *fixture = *state;
 	struct json_object *status;
@@ -487,20 +528,6 @@ static void start_is_explained(void **state)
 
 /* --- clients that behave badly --- */
 
-static void long_line_is_answered_then_closed(void **state)
-{
-	struct fixture *fixture = *state;
-	char *line = malloc(CONTROL_LINE_MAX + 10);
-
-	assert_non_null(line);
-	memset(line, 'x', CONTROL_LINE_MAX + 10);
-	assert_string_equal(converse(fixture, line, CONTROL_LINE_MAX + 10, 1),
-			    "{\"ok\":false,\"error\":\"line too long\",\"code\":\"none\"}\n");
-	free(line);
-	(void)converse(fixture, "", 0, 1);
-	assert_true(fixture->client.closed);
-}
-
 static void on_time(void *data)
 {
 	qb_loop_stop(data);
@@ -516,6 +543,28 @@ static void loop_run_a_moment(struct fixture *fixture)
 	qb_loop_run(fixture->loop);
 }
 
+TEST(long_line_is_answered_then_closed)
+{
+	struct fixture *fixture = *state;
+	char *line = malloc(CONTROL_LINE_MAX + 10);
+
+	assert_non_null(line);
+	memset(line, 'x', CONTROL_LINE_MAX + 10);
+	assert_string_equal(converse(fixture, line, CONTROL_LINE_MAX + 10, 1),
+			    "{\"ok\":false,\"error\":\"line too long\",\"code\":\"none\"}\n");
+	free(line);
+	(void)converse(fixture, "", 0, 1);
+	assert_true(fixture->client.closed);
+	/* What follows is ignored, and earns no more time. */
+	watched.short_timer_ns = CONTROL_CLIENT_PATIENCE_S * NS_PER_S;
+	for (int i = 0; i < 10; i++) {
+		assert_int_equal(send(fixture->client.fd, "{\"command\":\"copy-pause\"}\n", 25, MSG_NOSIGNAL),
+				 25);
+		loop_run_a_moment(fixture);
+	}
+	assert_int_equal(fixture->commands, 0);
+}
+
 static bool was_dropped(int fd)
 {
 	char byte;
@@ -523,7 +572,7 @@ static bool was_dropped(int fd)
 	return recv(fd, &byte, 1, MSG_DONTWAIT) == 0;
 }
 
-static void idle_clients_make_room(void **state)
+TEST(idle_clients_make_room)
 {
 	enum { CLIENTS = 3 * CONTROL_CLIENTS_MAX };
 	struct fixture *fixture = *state;
@@ -538,10 +587,77 @@ static void idle_clients_make_room(void **state)
 		assert_int_equal(was_dropped(idle[i]), i <= CLIENTS - CONTROL_CLIENTS_MAX);
 		close(idle[i]);
 	}
+	assert_int_equal(take_lines("warning: control socket: 128 clients are connected; dropping *"), 1);
+}
+
+static void wait_until_dropped(struct fixture *fixture, int fd)
+{
+	for (int i = 0; !was_dropped(fd); i++) {
+		assert_true(i < 10000);
+		loop_run_a_moment(fixture);
+	}
+	close(fd);
+}
+
+TEST(client_is_dropped_at_its_end_without_a_poll_or_after_silence)
+{
+	int client = connect_to(*state);
+
+	assert_return_code(shutdown(client, SHUT_WR), errno);
+	serve_other_clients(*state);
+	assert_true(was_dropped(client));
+	close(client);
+	watched.failing_call = 1;
+	wait_until_dropped(*state, connect_to(*state));
+	watched.short_timer_ns = CONTROL_CLIENT_PATIENCE_S * NS_PER_S;
+	wait_until_dropped(*state, connect_to(*state));
+}
+
+TEST(long_answer_is_sent_in_pieces_up_to_the_limit)
+{
+	enum { TEXT_BYTES = 1000000, ANSWER = TEXT_BYTES + sizeof("{'ok':true,'text':'','code':'none'}") };
+	struct fixture *fixture = *state;
+	char *text = calloc(1, CONTROL_ANSWER_MAX + 1), bytes[ANSWER_BYTES];
+	int client = client_with_command(fixture);
+	size_t received = 0;
+
+	fixture->answer_at_once = false;
+	serve_other_clients(fixture);
+	core_answer(fixture, fixture->token, 0, memset(text, 'x', TEXT_BYTES));
+	assert_int_equal(send(client, "{\"command\":\"copy-pause\"}\n", 25, 0), 25);
+	for (int i = 0; received < ANSWER; i++) {
+		ssize_t got = recv(client, bytes, sizeof(bytes), MSG_DONTWAIT);
+
+		assert_true(i < 10000 && (fixture->commands == 1 || received > TEXT_BYTES / 2));
+		received += got > 0 ? (size_t)got : 0;
+		loop_run_a_moment(fixture);
+	}
+	serve_other_clients(fixture);
+	assert_true(received == ANSWER && fixture->commands == 2);
+	core_answer(fixture, fixture->token, 0, memset(text, 'x', CONTROL_ANSWER_MAX));
+	assert_true(was_dropped(client));
+	close(client);
+	free(text);
+}
+
+TEST(failed_open_leaves_nothing)
+{
+	const struct fixture *fixture = *state;
+	struct port_config config = {.loop = fixture->loop, .run_dir = "/dev/null"};
+	char long_dir[sizeof(struct sockaddr_un)] = "/dev/null/";
+	struct control *control = NULL;
+	mode_t mask = umask(022);
+
+	assert_int_equal(control_open(&config, &(struct control_source){0}, &control), -ENOTDIR);
+	assert_int_equal(umask(mask), 022);
+	memset(strchr(long_dir, '\0'), 'x', sizeof(long_dir) - 11);
+	config.run_dir = long_dir;
+	assert_int_equal(control_open(&config, &(struct control_source){0}, &control), -ENAMETOOLONG);
+	control_close(control);
 }
 
 /* As when Pacemaker activates many mirrors at once. */
-static void pending_commands_are_limited_and_never_dropped(void **state)
+TEST(pending_commands_are_limited_and_never_dropped)
 {
 	static const char request[] = "{\"command\":\"copy-pause\"}\n";
 	struct fixture *fixture = *state;
@@ -571,7 +687,7 @@ static void pending_commands_are_limited_and_never_dropped(void **state)
 	assert_non_null(strstr(ask(fixture, request), "\"ok\":true"));
 }
 
-static void clients_that_connect_at_once_are_all_served(void **state)
+TEST(clients_that_connect_at_once_are_all_served)
 {
 	static const char request[] = "{\"command\":\"status\"}\n";
 	struct fixture *fixture = *state;
@@ -596,7 +712,7 @@ static void clients_that_connect_at_once_are_all_served(void **state)
 	}
 }
 
-static void client_that_never_reads_holds_up_nobody(void **state)
+TEST(client_that_never_reads_holds_up_nobody)
 {
 	static const char request[] = "{\"command\":\"status\"}\n";
 	struct fixture *fixture = *state;
@@ -611,7 +727,7 @@ static void client_that_never_reads_holds_up_nobody(void **state)
 }
 
 /* One answer a turn of the loop, which has the kernel to serve. */
-static void client_with_many_requests_holds_up_nobody(void **state)
+TEST(client_with_many_requests_holds_up_nobody)
 {
 	static const char pause[] = "{\"command\":\"copy-pause\"}\n";
 	enum { MANY = 40 }; /* their answers fit into the socket */
@@ -630,7 +746,7 @@ static void client_with_many_requests_holds_up_nobody(void **state)
 
 /* --- status as JSON --- */
 
-static void all_of_a_mirror_is_told(void **state)
+TEST(all_of_a_mirror_is_told)
 {
 	struct status_mirror mirror = {
 	    .name = "data",
@@ -680,34 +796,4 @@ static void all_of_a_mirror_is_told(void **state)
 	assert_member(leg, "state", "\"out\"");
 	assert_member(leg, "since_s", "5");
 	json_object_put(object);
-}
-
-#define WITH_SOCKET(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-	    WITH_SOCKET(socket_is_for_root_alone),
-	    WITH_SOCKET(status_is_json),
-	    WITH_SOCKET(several_requests_in_one_piece),
-	    WITH_SOCKET(commands_reach_the_core_whole),
-	    WITH_SOCKET(external_commands_bypass_the_managed_core),
-	    WITH_SOCKET(confirm_dead_succeeds_if_either_core_accepts_it),
-	    WITH_SOCKET(a_node_that_writes_is_not_confirmed_for_external_tables),
-	    WITH_SOCKET(late_answers_find_their_client),
-	    WITH_SOCKET(error_without_text_has_that_of_its_number),
-	    WITH_SOCKET(client_leaves_before_the_answer),
-	    WITH_SOCKET(client_leaves_before_its_command_is_read),
-	    WITH_SOCKET(a_node_in_the_ring_is_confirmed_only_by_force),
-	    WITH_SOCKET(start_is_explained),
-	    WITH_SOCKET(long_line_is_answered_then_closed),
-	    WITH_SOCKET(idle_clients_make_room),
-	    WITH_SOCKET(pending_commands_are_limited_and_never_dropped),
-	    WITH_SOCKET(clients_that_connect_at_once_are_all_served),
-	    WITH_SOCKET(client_that_never_reads_holds_up_nobody),
-	    WITH_SOCKET(client_with_many_requests_holds_up_nobody),
-	    cmocka_unit_test(all_of_a_mirror_is_told),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }
