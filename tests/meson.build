@@ -100,6 +100,7 @@ if build_tests
     test('way-out', find_program('cli/way-out'), args: [daemon, ctl], suite: ['unit', 'slow'], timeout: 300)
     test('interface', find_program('cli/interface'), args: [daemon, ctl], env: check_invariants,
       suite: 'unit', timeout: 120)
+    subdir('dialogs')
     subdir('port')
     if have_corosync and host_machine.endian() == 'little'
       subdir('offline')

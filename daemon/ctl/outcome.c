@@ -120,5 +120,6 @@ enum exit_status outcome_run(const struct command *command, command_fn *run_fn,
 
 	json_object_put(members);
 	members = NULL;
+	is_unchanged = false;
 	return status;
 }
