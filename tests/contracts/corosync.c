@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Prints the answers of libcpg and libquorum on node 1. */
+/* Prints the answers of libcpg, libquorum and libcmap on node 1. */
 #include "tests/fakes/corosync.h"
 
 #include <stdio.h>
@@ -66,9 +66,30 @@ static void use_quorum(void)
 	SHOW(quorum_finalize(handle));
 }
 
+static void use_cmap(void)
+{
+	char key[CMAP_KEYNAME_MAXLEN + 1] = "", *text = NULL;
+	cmap_iter_handle_t iterator = 0;
+	cmap_handle_t handle = 0;
+	uint32_t node = 0;
+
+	TELL_FAKE(corosync.keys = "nodelist.node.0.nodeid=1\n");
+	SHOW(cmap_initialize(&handle));
+	SHOW(cmap_iter_init(handle, "nodelist.node.0.nodei", &iterator));
+	SHOW(cmap_iter_next(handle, iterator, key, NULL, NULL));
+	SHOW(cmap_get_uint32(handle, key, &node));
+	SHOW(cmap_get_uint32(handle, "absent", &node));
+	SHOW(cmap_get_string(handle, "absent", &text));
+	printf("%s is %u, text %d\n", key, node, text != NULL);
+	SHOW(cmap_iter_next(handle, iterator, key, NULL, NULL));
+	SHOW(cmap_iter_finalize(handle, iterator));
+	SHOW(cmap_finalize(handle));
+}
+
 int main(void)
 {
 	use_cpg();
 	use_quorum();
+	use_cmap();
 	return 0;
 }

@@ -9,7 +9,7 @@ if have_dlm
   libraries += {'dlm': [dlm_dep, dlmcontrol_dep, threads_dep]}
 endif
 if have_corosync
-  libraries += {'corosync': [cpg_dep, quorum_dep, corosync_common_dep]}
+  libraries += {'corosync': [cpg_dep, quorum_dep, cmap_dep, corosync_common_dep]}
 endif
 contracts = {}
 foreach name, deps : libraries

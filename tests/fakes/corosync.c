@@ -2,7 +2,9 @@
 #include "tests/fakes/corosync.h"
 
 #include <assert.h>
+#include <corosync/cfg.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -21,6 +23,7 @@ static struct handle {
 	bool is_open;
 	int writer;
 	void *context;
+	const char *prefixes[2], *next_key; /* tracked; of an iterator */
 	bool has_member;
 } handles[HANDLES_MAX];
 
@@ -231,5 +234,138 @@ cs_error_t quorum_dispatch(quorum_handle_t handle, cs_dispatch_flags_t)
 cs_error_t quorum_context_get(quorum_handle_t handle, const void **ret_context)
 {
 	*ret_context = state_of(handle)->context;
+	return CS_OK;
+}
+
+/* --- libcmap --- */
+
+static const char *find_key(const char *line, const char *prefix)
+{
+	while (line != NULL && *line != '\0' && strncmp(line, prefix, strlen(prefix)) != 0)
+		line = strchr(line, '\n') + 1;
+	return line != NULL && *line != '\0' ? line : NULL;
+}
+
+static cs_error_t get_value(const char *function, cmap_handle_t handle, const char *key,
+			    const char **ret_value)
+{
+	char prefix[CMAP_KEYNAME_MAXLEN + 2];
+	int length = snprintf(prefix, sizeof(prefix), "%s=", key);
+	const char *line = find_key(corosync.keys, prefix);
+
+	if (state_of(handle) != NULL && fails(function))
+		return corosync.error;
+	*ret_value = line != NULL ? line + length : NULL;
+	return line != NULL ? CS_OK : CS_ERR_NOT_EXIST;
+}
+
+#define GETTER(name, type, conversion)                                                                       \
+	cs_error_t name(cmap_handle_t handle, const char *key, typeof(type) *ret_value)                      \
+	{                                                                                                    \
+		const char *text = NULL;                                                                     \
+		cs_error_t error = get_value(__func__, handle, key, &text);                                  \
+                                                                                                             \
+		if (text != NULL)                                                                            \
+			*ret_value = (type)(conversion);                                                     \
+		return error;                                                                                \
+	}
+
+GETTER(cmap_get_uint8, uint8_t, strtoul(text, NULL, 10))
+GETTER(cmap_get_uint32, uint32_t, strtoul(text, NULL, 10))
+GETTER(cmap_get_string, char *, strndup(text, strcspn(text, "\n")))
+
+cs_error_t cmap_initialize(cmap_handle_t *handle)
+{
+	return create(__func__, (struct handle){0}, handle);
+}
+
+cs_error_t cmap_finalize(cmap_handle_t handle)
+{
+	return finalize(handle);
+}
+
+cs_error_t cmap_fd_get(cmap_handle_t handle, int *ret_fd)
+{
+	return get_fd(__func__, handle, ret_fd);
+}
+
+cs_error_t cmap_track_add(cmap_handle_t handle, const char *prefix, int32_t, cmap_notify_fn_t, void *,
+			  cmap_track_handle_t *)
+{
+	MAY_FAIL(handle);
+	check_change_of_handles();
+	handles[handle].prefixes[handles[handle].prefixes[0] != NULL] = prefix;
+	corosync.cmap_handle = handle;
+	return CS_OK;
+}
+
+void corosync_change_key(const char *key)
+{
+	const struct handle *state = state_of(corosync.cmap_handle);
+
+	for (size_t i = 0; i < 2; i++)
+		if (state->prefixes[i] != NULL && strstr(key, state->prefixes[i]) == key)
+			corosync_make_readable(corosync.cmap_handle);
+}
+
+cs_error_t cmap_iter_init(cmap_handle_t handle, const char *prefix, cmap_iter_handle_t *ret_iterator)
+{
+	if (atomic_exchange(&corosync.is_reloading, false))
+		corosync_make_readable(handle);
+	return create(__func__, (struct handle){.prefixes = {prefix}, .next_key = corosync.keys},
+		      ret_iterator);
+}
+
+cs_error_t cmap_iter_next(cmap_handle_t, cmap_iter_handle_t iterator, char key[], size_t *,
+			  cmap_value_types_t *)
+{
+	const char *line = find_key(state_of(iterator)->next_key, state_of(iterator)->prefixes[0]);
+
+	MAY_FAIL(iterator);
+	if (line == NULL)
+		return CS_ERR_NO_SECTIONS;
+	(void)sprintf(key, "%.*s", (int)strcspn(line, "="), line);
+	handles[iterator].next_key = strchr(line, '\n') + 1;
+	return CS_OK;
+}
+
+cs_error_t cmap_iter_finalize(cmap_handle_t, cmap_iter_handle_t iterator)
+{
+	return destroy(iterator);
+}
+
+/* --- libvotequorum and libcfg --- */
+
+cs_error_t votequorum_initialize(votequorum_handle_t *handle, votequorum_callbacks_t *)
+{
+	return create(__func__, (struct handle){0}, handle);
+}
+
+cs_error_t votequorum_finalize(votequorum_handle_t handle)
+{
+	return finalize(handle);
+}
+
+cs_error_t votequorum_getinfo(votequorum_handle_t handle, unsigned node, struct votequorum_info *ret_info)
+{
+	MAY_FAIL(handle);
+	*ret_info = corosync.votes[node > NODE];
+	return CS_OK;
+}
+
+cs_error_t corosync_cfg_initialize(corosync_cfg_handle_t *handle, const corosync_cfg_callbacks_t *)
+{
+	return create(__func__, (struct handle){0}, handle);
+}
+
+cs_error_t corosync_cfg_finalize(corosync_cfg_handle_t handle)
+{
+	return finalize(handle);
+}
+
+cs_error_t corosync_cfg_kill_node(corosync_cfg_handle_t handle, unsigned node, const char *)
+{
+	MAY_FAIL(handle);
+	corosync.killed = node;
 	return CS_OK;
 }

@@ -53,9 +53,10 @@ port_tests = {
   'writeback': [],
   'writeback_watch': ['clock_gettime', 'crew_submit'],
 }
-fakes = {'cpg': files('../fakes/corosync.c'), 'dlm': files('../fakes/dlm.c')}
+fakes = {'cluster': files('../fakes/corosync.c'), 'cpg': files('../fakes/corosync.c'), 'dlm': files('../fakes/dlm.c')}
 port_tests += have_corosync ? {'cpg': []} : {}
 port_tests += have_dlm ? {'dlm': []} : {}
+port_tests += have_corosync and have_dlm ? {'cluster': []} : {}
 # See observed.h.
 observed = ['block_device_buffer', 'block_device_open', 'crew_start', 'eventfd', 'flock', 'getrandom', 'log_write', 'mmap64', 'munmap',
   'pthread_cond_destroy', 'pthread_cond_init', 'pthread_create', 'pthread_detach', 'pthread_join', 'pthread_mutex_destroy',
@@ -63,7 +64,7 @@ observed = ['block_device_buffer', 'block_device_open', 'crew_start', 'eventfd',
 observed_dep = declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(observed),
   link_whole: static_library('observed', 'observed.c', dependencies: [port_dep, cmocka_dep], override_options: barely_optimized))
 observed_tests = ['disk_attributes', 'disk_ports', 'disks', 'external_disks', 'find', 'state_files', 'writeback_watch']
-watched_tests = ['cpg', 'dlm', 'external_cluster', 'fencer', 'kept_identity', 'node_id']
+watched_tests = ['cluster', 'cpg', 'dlm', 'external_cluster', 'fencer', 'kept_identity', 'node_id']
 foreach name, wrapped : port_tests
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), fakes.get(name, []),
     dependencies: [name in observed_tests ? observed_dep : [], name in watched_tests ? watched_dep : [],
