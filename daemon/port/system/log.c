@@ -256,10 +256,10 @@ void log_write(int priority, const char *format, ...)
 	(void)vsnprintf(raw, sizeof(raw), format, arguments);
 	va_end(arguments);
 	(void)printable(raw, line, sizeof(line));
-	/* One call site for each priority, whatever the text, because libqb filters by call site. It is not
-	 * made for several threads. */
+	/* One call site for each priority, whatever the text, because libqb filters by call site. A change of the filters would
+	 * skip a site with line number 0. libqb is not made for several threads. */
 	pthread_mutex_lock(&line_mutex);
-	qb_log_from_external_source(OWN_FUNCTION, __FILE__, "%s", (uint8_t)priority, 0, 0, line);
+	qb_log_from_external_source(OWN_FUNCTION, __FILE__, "%s", (uint8_t)priority, 1, 0, line);
 	pthread_mutex_unlock(&line_mutex);
 }
 
