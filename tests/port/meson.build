@@ -31,10 +31,9 @@ port_tests = {
   'kept_identity': [],
   'launcher': [],
   'listeners': [],
-  'netlink': [],
+  'netlink': ['log_write'],
   'node_id': ['cluster_node_id_poll'],
   'platform': [],
-  'preloaded_legs': ['open64', 'ioctl', 'sysfs_visit'],
   'process': [],
   'salvaged_reads': [],
   'sampling': ['open64', 'ioctl'],
@@ -72,6 +71,22 @@ foreach name, wrapped : port_tests
     link_args: wrapped == [] ? [] : '-Wl,--wrap=' + ',--wrap='.join(wrapped), override_options: barely_optimized),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach
+
+traced = '''
+  open64 __open64_2 openat64 read __read_chk write pread64 pwrite64 close preadv64v2 pwritev64 fstat64 stat64 lstat64 fcntl64
+  flock fchmod ftruncate64 truncate64 ioctl fallocate64 posix_fallocate64 fsync fdatasync mkdir mknod unlink unlinkat renameat
+  mmap64 munmap fopen64 fclose opendir closedir scandir64 pipe2 memfd_create eventfd eventfd_read eventfd_write calloc
+  reallocarray posix_memalign socket socketpair bind listen connect accept4 setsockopt getsockopt poll send recv sendmsg recvmsg
+  recvmmsg recvfrom fork clone execv waitpid waitid wait kill raise signal syscall sigemptyset sigfillset sigaddset sigprocmask
+  pthread_sigmask sigtimedwait dup2 setsid setpgid chdir prctl mlockall mallopt sched_setscheduler getrlimit64 setrlimit64
+  getpid gettid getppid clock_gettime nanosleep tzset perror puts fflush pthread_mutex_lock pthread_mutex_unlock
+  pthread_timedjoin_np pthread_detach port_thread_start qb_loop_timer_add qb_loop_timer_del qb_loop_poll_add qb_loop_poll_del
+  qb_log_custom_open qb_log_filter_ctl qb_log_ctl qb_log_format_set qb_log_fini nl_socket_alloc nlmsg_alloc_size nl_connect
+  nl_socket_add_membership nl_socket_set_buffer_size nlmsg_put nl_sendto shutdown_watch_poll helper_run helper_forget
+  close_range _exit exit abort log_write'''.split()
+test('calls', executable('test_port_calls', 'test_calls.c', 'call_trace.c', dependencies: [port_dep, cmocka_dep, checked_heap_dep],
+  link_args: '-Wl,--wrap=' + ',--wrap='.join(traced), override_options: barely_optimized),
+  args: files('calls'), suite: 'unit', protocol: 'exitcode', timeout: 120)
 
 test('stack', executable('test_port_stack', 'test_stack.c', dependencies: [mapper_dep, cmocka_dep], override_options: barely_optimized),
   suite: 'unit', protocol: 'exitcode')

@@ -16,7 +16,26 @@
 #include "daemon/port/kernel/keeper.h"
 #include "daemon/port/kernel/netlink.h"
 #include "daemon/port/kernel/outstanding.h"
+#include "daemon/port/system/log.h"
 #include "protocol/kernel/ulog.h"
+
+static unsigned log_lines;
+
+typeof(log_write) __wrap_log_write;
+
+void __wrap_log_write(int, const char *, ...)
+{
+	log_lines++;
+}
+
+/* A test that does not take its lines fails in the teardown. */
+static void assert_logged(unsigned lines)
+{
+	unsigned actual = log_lines;
+
+	log_lines = 0;
+	assert_int_equal(actual, lines);
+}
 
 /* Stands in for the kernel: a socket of this network namespace that sends to the group and gets the
  * answers. */
@@ -234,6 +253,7 @@ static void malformed_requests(void **state)
 	assert_int_equal(reply.seq, 9);
 	assert_int_equal(reply.error, -EINVAL);
 	assert_false(peer_answer(&peer, &reply, buffer, 0));
+	assert_logged(3);
 	netlink_close(netlink, false);
 	close(peer.fd);
 }
@@ -283,6 +303,8 @@ static void bad_netlink_framing_is_dropped_or_refused(void **state)
 		assert_int_equal(reply.error, -EINVAL);
 	}
 	assert_false(peer_answer(&peer, &reply, buffer, 0));
+	assert_int_equal(netlink_count(netlink).malformed, whole + 6);
+	assert_logged(10 + 4); /* the first ten, and numbers 16, 32, 64 and 128 */
 	netlink_close(netlink, false);
 	close(peer.fd);
 }
@@ -337,6 +359,7 @@ static void other_senders_are_ignored(void **state)
 	netlink_close(netlink, false);
 	/* Without a peer only the kernel counts, and it sends nothing in this namespace. */
 	netlink = open_for(test, 0);
+	assert_logged(1); /* nor does it take the requests to repeat */
 	peer_request(&peer, 3);
 	port_test_run_for(test, 50);
 	assert_int_equal(test->event_count, 1);
@@ -392,11 +415,13 @@ static void overflow_of_the_receive_buffer(void **state)
 	flood_send(&flood, &peer, 1);
 	port_test_run_for(flood.test, 20000);
 	assert_false(flood.test->timed_out);
+	assert_int_equal(netlink_count(netlink).overflows, 1);
+	assert_logged(1);
 	netlink_close(netlink, false);
 	close(peer.fd);
 }
 
-/* An answer that cannot be sent costs no time, and those after it arrive. */
+/* An answer that cannot be sent costs one tick of the kernel's clock, and those after it arrive. */
 static void peer_that_does_not_read(void **state)
 {
 	struct port_test *test = *state;
@@ -406,11 +431,14 @@ static void peer_that_does_not_read(void **state)
 	uint8_t buffer[1024];
 	unsigned answers = 0;
 
-	for (uint32_t seq = 0; seq < 6000; seq++)
+	for (uint32_t seq = 0; seq < 6000 && netlink_count(netlink).dropped < 20; seq++)
 		answer(netlink, seq, 0, NULL);
 	while (peer_answer(&peer, &reply, buffer, 0))
-		answers++;
-	assert_true(answers > 0 && answers < 6000);
+		assert_int_equal(reply.seq, answers++);
+	assert_true(answers > 0);
+	assert_int_equal(netlink_count(netlink).replies, answers);
+	assert_int_equal(netlink_count(netlink).dropped, 20);
+	assert_logged(1);
 	answer(netlink, 6000, 0, NULL);
 	assert_true(peer_answer(&peer, &reply, buffer, 10000));
 	assert_int_equal(reply.seq, 6000);
@@ -617,6 +645,7 @@ static void inherited_descriptor_of_another_kind_is_replaced(void **state)
 	keeper_keep(test->config.run_dir, other);
 	close(other);
 	netlink = open_for(test, peer.port);
+	assert_logged(1);
 	peer_request(&peer, 1);
 	port_test_run(test, 1);
 	assert_int_equal(test->events[0].event.kernel.seq, 1);
@@ -683,7 +712,9 @@ static int teardown(void **state)
 	const struct port_test *test = *state;
 
 	keeper_end(test->config.run_dir);
-	return port_test_teardown(state);
+	port_test_teardown(state);
+	assert_logged(0);
+	return 0;
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, port_test_setup, teardown)

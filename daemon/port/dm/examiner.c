@@ -62,7 +62,6 @@ struct examiner *examiner_new(const struct port_config *config)
 	struct examiner *examiner = port_alloc(sizeof(*examiner));
 
 	examiner->config = *config;
-	LIST_INIT(&examiner->queries);
 	return examiner;
 }
 

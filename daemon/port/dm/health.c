@@ -493,8 +493,6 @@ struct health *health_new(const struct port_config *config)
 
 	health->config = *config;
 	health->control_fd = -1;
-	LIST_INIT(&health->watches);
-	LIST_INIT(&health->questions);
 	question_ask(health, "", 0);
 	tick(health);
 	return health;

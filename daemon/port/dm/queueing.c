@@ -30,7 +30,6 @@ struct queueing *queueing_new(const struct port_config *config)
 	struct queueing *queueing = port_alloc(sizeof(*queueing));
 
 	queueing->config = *config;
-	LIST_INIT(&queueing->jobs);
 	return queueing;
 }
 

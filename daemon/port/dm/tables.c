@@ -38,7 +38,6 @@ struct tables *tables_new(const struct port_config *config)
 	struct tables *tables = port_alloc(sizeof(*tables));
 
 	tables->config = *config;
-	LIST_INIT(&tables->jobs);
 	return tables;
 }
 

@@ -123,7 +123,6 @@ struct wakes *wakes_new(const struct port_config *config)
 	struct wakes *wakes = port_alloc(sizeof(*wakes));
 
 	wakes->config = *config;
-	LIST_INIT(&wakes->list);
 	return wakes;
 }
 

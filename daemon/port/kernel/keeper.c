@@ -263,8 +263,8 @@ static void keeper_stop(const char *run_dir)
 	(void)send(connection, "", 1, MSG_NOSIGNAL);
 	close(kept);
 	close(connection);
-	if (address_make(run_dir, &address) == 0)
-		(void)unlink(address.sun_path);
+	(void)address_make(run_dir, &address);
+	(void)unlink(address.sun_path);
 }
 
 int keeper_take(const char *run_dir)

@@ -47,7 +47,7 @@ static int open_scratch(const char *dir, dev_t device, int flags)
 
 	size = snprintf(path, sizeof(path), "%s/.mirrorlogd-%u:%u-%d", dir, major(device), minor(device),
 			gettid());
-	if (size < 0 || (size_t)size >= sizeof(path))
+	if ((size_t)size >= sizeof(path))
 		return -ENAMETOOLONG;
 	if (mknod(path, S_IFBLK | 0600, device) && errno != EEXIST)
 		return -errno;

@@ -37,7 +37,7 @@ int file_write(const char *path, int flags, const void *bytes, size_t size)
 
 	if (fd >= 0)
 		close(fd);
-	return error == 0 && (size_t)count < size ? -ENOSPC : error;
+	return (size_t)count < size ? -ENOSPC : error;
 }
 
 int file_print(const char *path, int flags, const char *format, ...)

@@ -20,8 +20,7 @@ static int file_lock(int fd, pid_t *ret_holder)
 		return 0;
 	if (errno != EACCES && errno != EAGAIN)
 		return -errno;
-	if (fcntl(fd, F_GETLK, &lock) != 0)
-		return -EEXIST;
+	(void)fcntl(fd, F_GETLK, &lock); /* a failure leaves a lock without a holder */
 	*ret_holder = lock.l_pid > 0 ? lock.l_pid : 0;
 	return lock.l_type == F_UNLCK ? -ESTALE : -EEXIST;
 }

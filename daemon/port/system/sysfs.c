@@ -240,7 +240,7 @@ void sysfs_wwid(dev_t device, char ret_wwid[WWID_BYTES])
 
 	(void)sysfs_read(device, "partition", partition, sizeof(partition));
 	/* kpartx makes the partitions of a map, with the UUID "partN-mpath-WWID". */
-	if (sysfs_read(disk, "dm/uuid", uuid, sizeof(uuid)) && strncmp(uuid, "part", 4) == 0 &&
+	if (sysfs_read(disk, "dm/uuid", uuid, sizeof(uuid)) &&
 	    sscanf(uuid, "part%15[0-9]-%n", partition, &length) == 1 && length > 0)
 		disk = first_device(disk, "slaves");
 	if (strncmp(uuid + length, "mpath-", 6) == 0)

@@ -65,7 +65,7 @@ static bool datagram_send(struct syslog_socket *log, const char *path, int prior
 	for (int tries = 0; tries < 2 && connected(log, path); tries++) {
 		if (send(log->fd, datagram, (size_t)size, MSG_NOSIGNAL | MSG_DONTWAIT) == size)
 			return true;
-		if (errno == EAGAIN || errno == EWOULDBLOCK || errno == ENOBUFS)
+		if (errno == EAGAIN || errno == ENOBUFS)
 			return false;
 		/* The reader has closed the socket. The next one may have opened it already. */
 		syslog_socket_close(log);

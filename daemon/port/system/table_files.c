@@ -172,7 +172,6 @@ struct table_files *table_files_new(const char *run_dir)
 	struct table_files *files = port_alloc(sizeof(*files));
 
 	files->run_dir = run_dir;
-	LIST_INIT(&files->mappings);
 	return files;
 }
 
