@@ -69,7 +69,7 @@ struct watch {
 	struct dlm_lksb lksb;
 	bool queued;	/* an AST will come */
 	bool cancelled; /* the loop has ended the watch */
-	bool granted;	/* the unlock is in progress */
+	bool granted;	/* the lock must be released; if `queued`, that is in progress */
 };
 
 /* One of this node's own locks. Belongs to the thread. */
@@ -286,6 +286,15 @@ static void watch_free(struct watch *watch)
 	free(watch);
 }
 
+/* Other nodes wait for the same lock, and its owner cannot return without it. So thread_retry() repeats a failed call. */
+static void watch_release(struct watch *watch)
+{
+	watch->queued = dlm_ls_unlock(watch->space->handle, watch->lksb.sb_lkid, 0, &watch->lksb, watch) == 0;
+	if (!watch->queued)
+		thread_log(watch->space, LOG_ERR, "dlm: cannot release the lock of node %u: %s", watch->node,
+			   strerror(errno));
+}
+
 /* The AST of a lock, an unlock or a cancel. The loop cancels a watch when it accepts the grant. If it
  * ignores the grant, thread_retry() requests the lock again. */
 static void on_watch(void *argument)
@@ -307,10 +316,7 @@ static void on_watch(void *argument)
 	watch->granted = true;
 	if (!watch->cancelled)
 		send_to_loop(space, &granted);
-	/* Release it at once, because other nodes wait for the same lock. */
-	if (dlm_ls_unlock(space->handle, watch->lksb.sb_lkid, 0, &watch->lksb, watch) != 0)
-		thread_log(space, LOG_ERR, "dlm: cannot release the lock of node %u: %s", watch->node,
-			   strerror(errno));
+	watch_release(watch);
 }
 
 static void watch_try(struct watch *watch)
@@ -366,10 +372,12 @@ static void watch_remove(struct dlm_lockspace *space, const struct message *mess
 	if (watch == NULL)
 		return;
 	watch->cancelled = true;
+	if (watch->granted)
+		return;
 	if (!watch->queued)
 		watch_free(watch);
 	/* When the lock was granted meanwhile the cancel fails, and on_watch() releases the lock. */
-	else if (!watch->granted)
+	else
 		(void)dlm_ls_unlock(space->handle, watch->lksb.sb_lkid, LKF_CANCEL, &watch->lksb, watch);
 }
 
@@ -421,7 +429,9 @@ static void thread_retry(struct dlm_lockspace *space)
 			hold_release(hold);
 	}
 	TAILQ_FOREACH (watch, &space->watches, entry)
-		if (!watch->queued && clock_ns(CLOCK_MONOTONIC) >= watch->due_ns)
+		if (!watch->queued && watch->granted)
+			watch_release(watch);
+		else if (!watch->queued && clock_ns(CLOCK_MONOTONIC) >= watch->due_ns)
 			watch_try(watch);
 }
 
