@@ -14,10 +14,20 @@ static struct leg_text title_of(const struct diagnosis *diagnosis, unsigned posi
 
 /* --- failed legs --- */
 
-static const char *effect_of_lost_leg(const struct external_table_status *table)
+/* Whether the volume could continue on a further leg. */
+static bool has_complete_leg(const struct diagnosis *diagnosis)
 {
+	return !diagnosis->table->is_pvmove && leg_find_complete(diagnosis->log, diagnosis->table) != 0;
+}
+
+static const char *effect_of_lost_leg(const struct diagnosis *diagnosis)
+{
+	const struct external_table_status *table = diagnosis->table;
+
 	if (table->legs[0].is_incomplete)
-		return "The first leg is outdated, and must not be used again";
+		return has_complete_leg(diagnosis)
+			   ? "The first leg is outdated, and must not be used again"
+			   : "The first leg is outdated, but may have data that no other leg has";
 	if (table->handle_errors && leg_find_error(table, LEG_ERROR_WRITE) < table->leg_count)
 		return "Writes wait until the table is replaced";
 	if ((table->legs[0].errors & LEG_ERROR_WRITE) != 0)
@@ -37,7 +47,7 @@ static void advise_on_first_leg(struct diagnosis *diagnosis)
 {
 	const struct external_table_status *table = diagnosis->table;
 	const struct external_leg_status *first = &table->legs[0];
-	bool has_complete = !table->is_pvmove && leg_find_complete(diagnosis->log, table) != 0;
+	bool has_complete = has_complete_leg(diagnosis);
 
 	if (!first->is_incomplete && (first->errors & LEG_ERROR_WRITE) == 0 &&
 	    (!has_complete || diagnosis->log->unsynced_regions > 0))
@@ -70,10 +80,10 @@ static void explain_lost_leg(struct diagnosis *diagnosis)
 	if ((table->legs[position].errors & LEG_ERROR_LOST) != 0)
 		add_text(diagnosis, "%s. %s",
 			 leg_error_text(diagnosis->namer, &table->legs[position], position).text,
-			 effect_of_lost_leg(table));
+			 effect_of_lost_leg(diagnosis));
 	else
 		add_text(diagnosis, "%s has missed writes. %s", title_of(diagnosis, 0).text,
-			 effect_of_lost_leg(table));
+			 effect_of_lost_leg(diagnosis));
 	if (position == 0)
 		advise_on_first_leg(diagnosis);
 	else if (table->is_pvmove)

@@ -860,6 +860,8 @@ STORY(failures_of_tables, "", "logs text help")
 	TRY(table->leg_count = 3, fails(0, LEG_ERROR_WRITE | LEG_ERROR_COPY), xleg[1].errors = LEG_ERROR_COPY,
 	    xlog->device_failed = true);
 	TRY(fails(0, LEG_ERROR_WRITE), table->handle_errors = false, resync());
+	TRY(fails(0, 0), xleg[0].is_incomplete = true);
+	TRY(fails(0, 0), resync(), xleg[0].is_incomplete = true);
 	TRY(fails(0, LEG_ERROR_COPY));
 	TRY(fails(0, LEG_ERROR_WRITE), resync(), table->leg_count = 3);
 	TRY(fails(0, LEG_ERROR_COPY), resync(), table->leg_count = 3);
