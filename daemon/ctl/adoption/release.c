@@ -170,7 +170,7 @@ static bool move_data(struct guard *guard, const struct found_disks *found, stru
 		return false;
 	restoration.transit.is_lacking = review->is_lacking;
 	warn_of_sector_size(&guard->mirror->current->label, leg);
-	if (copy_is_current(guard->mirror, leg))
+	if (copy_is_current(guard->mirror, leg) || inventory_has_left(guard->mirror, leg))
 		restoration.transit.disk = *leg_uuid(leg);
 	if (inventory_has_left(guard->mirror, leg))
 		make_alias(&restoration.transit);
@@ -234,7 +234,7 @@ static bool was_interrupted(const struct labelled_disk *leg, struct disk *disk)
 	       is_recorded;
 }
 
-/* The record on a disk that has left its mirror has an alias, and no UUID of the disk. */
+/* The record on a disk that has left its mirror has an alias. */
 static void note_resumed(const struct arguments *arguments, const struct transit *transit, const char *path)
 {
 	struct superblock mirror = {.mirror = transit->mirror};

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/disks/other_nodes.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "daemon/ctl/client/connection.h"
@@ -11,35 +13,48 @@
 #include "daemon/port/disk/survey.h"
 #include "daemon/port/system/block_device.h"
 
-/* Zero if the disk cannot be read. */
-static struct uuid fingerprint_of(const struct disk *disk)
+/* Returns false, and objects, if the disk cannot be read. One that is too small for a leg has no fingerprint, and fits no mirror. */
+static bool read_fingerprint(const struct disk *disk, struct uuid *ret_fingerprint,
+			     struct objection *objection)
 {
 	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
 	int fd = open(disk->path, O_RDONLY | O_DIRECT | O_CLOEXEC);
-	struct uuid fingerprint = {};
+	int error = fd < 0 ? -errno : 0;
 
-	if (fd >= 0 && block_device_read_metadata(fd, bytes, SUPERBLOCK_AREA_BYTES, 0, NULL) == 0)
-		fingerprint = survey_fingerprint(disk->wwid, find_hash_start(bytes));
+	*ret_fingerprint = (struct uuid){};
+	if (error == 0 && (uint64_t)lseek(fd, 0, SEEK_END) >= SUPERBLOCK_AREA_BYTES) {
+		error = block_device_read_metadata(fd, bytes, SUPERBLOCK_AREA_BYTES, 0, NULL);
+		*ret_fingerprint = survey_fingerprint(disk->wwid, find_hash_start(bytes));
+	}
+	if (error != 0)
+		(void)snprintf(
+		    objection->text, sizeof(objection->text),
+		    "it cannot be read (%s), so it is unknown whether another node uses it. Next: dmesg",
+		    strerror(-error));
 	if (fd >= 0)
 		close(fd);
 	free(bytes);
-	return fingerprint;
+	return error == 0;
 }
 
 struct objection other_nodes_ask(const struct arguments *arguments, const struct disk *disk,
 				 const struct uuid *mirror)
 {
-	struct control_request request = {.type = CONTROL_CHECK_FREE, .change.disk = fingerprint_of(disk)};
+	struct control_request request = {.type = CONTROL_CHECK_FREE};
 	struct objection objection = {};
 	struct answer answer;
 	struct uuid later;
 
-	if (uuid_is_zero(&request.change.disk))
+	/* Nothing identifies a blank disk without a WWID. */
+	if (!read_fingerprint(disk, &request.change.disk, &objection) || uuid_is_zero(&request.change.disk))
 		return objection;
 	if (mirror != NULL)
 		uuid_format(mirror, request.uuid);
 	answer = daemon_ask(arguments->run_dir, &request);
-	later = fingerprint_of(disk);
+	if (!read_fingerprint(disk, &later, &objection)) {
+		json_object_put(answer.object);
+		return objection;
+	}
 	/* A node that writes to the disk may not have recognized it. */
 	if (!uuid_equal(&later, &request.change.disk))
 		(void)

@@ -11,8 +11,8 @@ struct objection {
 };
 
 /*
- * Returns why the disk must stay as it is: another node uses it, or could not use it for `mirror`, which may be NULL. It needs only
- * disk_look(). A disk that cannot be read meets no objection, because disk_claim() refuses it.
+ * Returns why the disk must stay as it is: it cannot be read, another node uses it, or another node could not use it for
+ * `mirror`, which may be NULL. It needs only disk_look().
  */
 struct objection other_nodes_ask(const struct arguments *arguments, const struct disk *disk,
 				 const struct uuid *mirror);
