@@ -30,13 +30,15 @@ if build_tests
   # Finds leaked descriptors and child processes in the tests of the ports and of the programs.
   checked_exit_dep = declare_dependency(link_whole: static_library('checked_exit', 'unit/checked_exit.c', include_directories: root_include))
   if build_daemon
-    # See port/watched.h.
-    watched_calls = ['clock_gettime', 'eventfd', 'log_write', 'nanosleep', 'poll', 'port_thread_start', 'pthread_cond_destroy',
-      'pthread_cond_init', 'pthread_cond_timedwait', 'pthread_condattr_destroy', 'pthread_condattr_init', 'pthread_detach',
-      'pthread_join', 'pthread_mutex_destroy', 'pthread_mutex_init', 'pthread_mutex_lock', 'pthread_mutex_unlock',
-      'qb_loop_poll_add', 'qb_loop_poll_del', 'qb_loop_timer_add']
-    watched_dep = declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(watched_calls),
-      link_whole: static_library('watched', 'port/watched.c', dependencies: [port_dep, cmocka_dep]))
+    observed = ['block_device_buffer', 'block_device_open', 'crew_start', 'eventfd', 'flock', 'getrandom', 'log_write', 'mmap64',
+      'munmap', 'pthread_cond_destroy', 'pthread_cond_init', 'pthread_condattr_destroy', 'pthread_condattr_init', 'pthread_create',
+      'pthread_detach', 'pthread_join', 'pthread_mutex_destroy', 'pthread_mutex_init', 'pthread_mutex_lock', 'pthread_mutex_unlock',
+      'qb_loop_poll_add', 'qb_loop_poll_del', 'sem_destroy', 'sem_init']
+    observed_dep = declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(observed), dependencies: port_dep, link_whole:
+      static_library('observed', 'port/observed.c', dependencies: [port_dep, cmocka_dep], override_options: barely_optimized))
+    paced = ['clock_gettime', 'nanosleep', 'poll', 'pthread_cond_timedwait', 'qb_loop_timer_add']
+    pace_dep = declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(paced), dependencies: observed_dep,
+      link_whole: static_library('pace', 'port/pace.c', dependencies: [port_dep, cmocka_dep]))
   endif
   test('layers', find_program('lint/layers'), args: [meson.project_source_root()], suite: ['unit', 'source'])
   test('hazards', find_program('lint/hazards'), args: [meson.project_source_root()], suite: ['unit', 'source'])

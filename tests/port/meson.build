@@ -56,17 +56,11 @@ fakes = {'cluster': files('../fakes/corosync.c'), 'cpg': files('../fakes/corosyn
 port_tests += have_corosync ? {'cpg': []} : {}
 port_tests += have_dlm ? {'dlm': []} : {}
 port_tests += have_corosync and have_dlm ? {'cluster': []} : {}
-# See observed.h.
-observed = ['block_device_buffer', 'block_device_open', 'crew_start', 'eventfd', 'flock', 'getrandom', 'log_write', 'mmap64', 'munmap',
-  'pthread_cond_destroy', 'pthread_cond_init', 'pthread_create', 'pthread_detach', 'pthread_join', 'pthread_mutex_destroy',
-  'pthread_mutex_init', 'pthread_mutex_lock', 'pthread_mutex_unlock', 'qb_loop_poll_add', 'qb_loop_poll_del', 'sem_destroy', 'sem_init']
-observed_dep = declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(observed),
-  link_whole: static_library('observed', 'observed.c', dependencies: [port_dep, cmocka_dep], override_options: barely_optimized))
 observed_tests = ['disk_attributes', 'disk_ports', 'disks', 'external_disks', 'find', 'state_files', 'writeback_watch']
-watched_tests = ['cluster', 'cpg', 'dlm', 'external_cluster', 'fencer', 'kept_identity', 'node_id']
+paced_tests = ['cluster', 'cpg', 'dlm', 'external_cluster', 'fencer', 'kept_identity', 'node_id']
 foreach name, wrapped : port_tests
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), fakes.get(name, []),
-    dependencies: [name in observed_tests ? observed_dep : [], name in watched_tests ? watched_dep : [],
+    dependencies: [name in observed_tests ? observed_dep : [], name in paced_tests ? pace_dep : [],
       port_test_dep, checked_exit_dep, name == 'process' ? [] : checked_heap_dep],  # the sanitizer disables mlockall(2)
     link_args: wrapped == [] ? [] : '-Wl,--wrap=' + ',--wrap='.join(wrapped), override_options: barely_optimized),
     suite: 'unit', protocol: 'exitcode', timeout: 120)

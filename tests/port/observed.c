@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "tests/port/observed.h"
 
+#include <assert.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <pthread.h>
 #include <sched.h>
@@ -22,43 +24,78 @@
 #include "daemon/port/system/log.h"
 #include "tests/port/port_test.h"
 
+#define DESCRIPTORS_MAX 4096
+
+atomic_uint threads_started;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the journal and the failure */
-static char journal[16384];
+static char journal[1 << 20];				 /* each entry ends with a null */
+static size_t journal_bytes;
 static const char *failing_call;
 static int spared_calls, failure;
 static atomic_int unreleased;
-static thread_local int locks_held;
+static bool is_polled[DESCRIPTORS_MAX];
+static unsigned idle_removals; /* of descriptors that the loop did not poll */
+static thread_local const pthread_mutex_t *held;
+
+/* --- the journal --- */
 
 void note(const char *format, ...)
 {
-	char entry[512];
 	va_list arguments;
-	size_t length;
 
+	__real_pthread_mutex_lock(&lock);
 	va_start(arguments, format);
-	(void)vsnprintf(entry, sizeof(entry), format, arguments);
+	journal_bytes += vsnprintf(journal + journal_bytes, sizeof(journal) - journal_bytes, format,
+				   arguments) +
+			 1;
 	va_end(arguments);
-	pthread_mutex_lock(&lock);
-	length = strlen(journal);
-	(void)snprintf(journal + length, sizeof(journal) - length, "%s%s", length > 0 ? "; " : "", entry);
-	pthread_mutex_unlock(&lock);
+	assert(journal_bytes < sizeof(journal));
+	__real_pthread_mutex_unlock(&lock);
 }
 
 const char *journal_take(void)
 {
-	static char taken[sizeof(journal)];
+	static char taken[2 * sizeof(journal)];
+	char *end = taken;
 
-	pthread_mutex_lock(&lock);
-	memcpy(taken, journal, sizeof(taken));
-	journal[0] = '\0';
-	pthread_mutex_unlock(&lock);
+	__real_pthread_mutex_lock(&lock);
+	*end = '\0';
+	for (char *entry = journal; entry < journal + journal_bytes; entry += strlen(entry) + 1)
+		end = stpcpy(stpcpy(end, end > taken ? "; " : ""), entry);
+	journal_bytes = 0;
+	__real_pthread_mutex_unlock(&lock);
 	return taken;
+}
+
+bool take_line(const char *pattern)
+{
+	size_t size = 0;
+
+	__real_pthread_mutex_lock(&lock);
+	for (char *entry = journal; entry < journal + journal_bytes; entry += strlen(entry) + 1)
+		if (fnmatch(pattern, entry, 0) == 0) {
+			size = strlen(entry) + 1;
+			journal_bytes -= size;
+			memmove(entry, entry + size, journal_bytes - (size_t)(entry - journal));
+			break;
+		}
+	__real_pthread_mutex_unlock(&lock);
+	return size > 0;
+}
+
+unsigned take_lines(const char *pattern)
+{
+	unsigned count = 0;
+
+	while (take_line(pattern))
+		count++;
+	return count;
 }
 
 WRAP(void, log_write, int priority, const char *format, ...)
 {
 	static const char *const names[] = {[LOG_ERR] = "error", "warning", "notice", "info", "debug"};
-	char line[500];
+	char line[512];
 	va_list arguments;
 
 	va_start(arguments, format);
@@ -67,25 +104,50 @@ WRAP(void, log_write, int priority, const char *format, ...)
 	note("%s: %s", names[priority], line);
 }
 
+/* --- failures --- */
+
+static const char RESOURCE[] = "any resource";
+
+/* The error of a call that finds no resource; 0 if it needs none, or is not the loop's. */
+static int shortage_of(const char *name)
+{
+	if (gettid() != getpid())
+		return 0;
+	return strcmp(name, "eventfd") == 0	       ? EMFILE
+	       : strcmp(name, "qb_loop_poll_add") == 0 ? ENOMEM
+	       : strcmp(name, "pthread_create") == 0   ? EAGAIN
+						       : 0;
+}
+
+void fail_resource(int spared)
+{
+	fail_call(RESOURCE, spared, 0);
+}
+
 void fail_call(const char *name, int spared, int error)
 {
-	pthread_mutex_lock(&lock);
+	__real_pthread_mutex_lock(&lock);
 	failing_call = name;
 	spared_calls = spared;
 	failure = error;
-	pthread_mutex_unlock(&lock);
+	__real_pthread_mutex_unlock(&lock);
 }
 
 bool call_fails(const char *name)
 {
 	bool fails;
 
-	pthread_mutex_lock(&lock);
-	fails = failing_call != NULL && strcmp(name, failing_call) == 0 && spared_calls-- == 0;
-	errno = fails ? failure : errno;
-	pthread_mutex_unlock(&lock);
+	__real_pthread_mutex_lock(&lock);
+	fails = failing_call == RESOURCE ? shortage_of(name) != 0
+					 : failing_call != NULL && strcmp(name, failing_call) == 0;
+	fails = fails && spared_calls-- == 0;
+	if (fails)
+		errno = failing_call == RESOURCE ? shortage_of(name) : failure;
+	__real_pthread_mutex_unlock(&lock);
 	return fails;
 }
+
+/* --- resources --- */
 
 /* The call returns `failed` if the test lets it fail. Otherwise `afterwards` is evaluated, which may use its `result`. */
 #define OBSERVE(name, arguments, failed, afterwards, ...)                                                    \
@@ -99,13 +161,23 @@ bool call_fails(const char *name)
 		return result;                                                                               \
 	}
 
-static bool is_joinable(const pthread_attr_t *attributes)
+static bool count_thread(const pthread_attr_t *attributes)
 {
 	int state = PTHREAD_CREATE_JOINABLE;
 
 	if (attributes != NULL)
 		pthread_attr_getdetachstate(attributes, &state);
-	return state == PTHREAD_CREATE_JOINABLE;
+	unreleased += state == PTHREAD_CREATE_JOINABLE;
+	threads_started++;
+	return true;
+}
+
+static bool count_poll(int fd, bool is_added)
+{
+	assert(fd >= 0 && fd < DESCRIPTORS_MAX && (is_added ? !is_polled[fd] : fd > STDERR_FILENO));
+	idle_removals += !is_added && !is_polled[fd];
+	is_polled[fd] = is_added;
+	return true;
 }
 
 /* clang-format off */
@@ -117,11 +189,11 @@ OBSERVE(block_device_open, (major, minor, flags, dir, fd), -errno, 0, uint32_t m
 	const char *dir, int *fd)
 OBSERVE(crew_start, (hub, name, threads, crew), -errno, 0, struct worker_hub *hub, const char *name,
 	unsigned threads, struct crew **crew)
-OBSERVE(qb_loop_poll_add, (loop, priority, fd, events, data, fn), -errno, unreleased += result == 0,
+OBSERVE(qb_loop_poll_add, (loop, priority, fd, events, data, fn), -errno, result == 0 && count_poll(fd, true),
 	qb_loop_t *loop, enum qb_loop_priority priority, int fd, int events, void *data,
 	qb_loop_poll_dispatch_fn fn)
-OBSERVE(qb_loop_poll_del, (loop, fd), -errno, unreleased--, qb_loop_t *loop, int fd)
-OBSERVE(pthread_create, (thread, how, fn, data), errno + 0, unreleased += result == 0 && is_joinable(how),
+OBSERVE(qb_loop_poll_del, (loop, fd), -errno, count_poll(fd, false), qb_loop_t *loop, int fd)
+OBSERVE(pthread_create, (thread, how, fn, data), errno + 0, result == 0 && count_thread(how),
 	pthread_t *thread, const pthread_attr_t *how, void *(*fn)(void *), void *data)
 OBSERVE(pthread_detach, (thread), -1, unreleased--, pthread_t thread)
 OBSERVE(pthread_join, (thread, value), -1, unreleased--, pthread_t thread, void **value)
@@ -130,32 +202,69 @@ OBSERVE(pthread_mutex_init, (mutex, how), -1, unreleased++, pthread_mutex_t *mut
 OBSERVE(pthread_mutex_destroy, (mutex), -1, unreleased--, pthread_mutex_t *mutex)
 OBSERVE(pthread_cond_init, (cond, how), -1, unreleased++, pthread_cond_t *cond, const pthread_condattr_t *how)
 OBSERVE(pthread_cond_destroy, (cond), -1, unreleased--, pthread_cond_t *cond)
+OBSERVE(pthread_condattr_init, (how), -1, unreleased++, pthread_condattr_t *how)
+OBSERVE(pthread_condattr_destroy, (how), -1, unreleased--, pthread_condattr_t *how)
 OBSERVE(sem_init, (semaphore, shared, value), -1, unreleased++, sem_t *semaphore, int shared, unsigned value)
 OBSERVE(sem_destroy, (semaphore), -1, unreleased--, sem_t *semaphore)
-OBSERVE(mmap64, (at, size, access, flags, fd, offset), MAP_FAILED, unreleased += result != MAP_FAILED && fd < 0,
+OBSERVE(mmap64, (at, size, access, flags, fd, offset), MAP_FAILED, unreleased += result != MAP_FAILED,
 	void *at, size_t size, int access, int flags, int fd, off64_t offset)
 OBSERVE(munmap, (at, size), -1, unreleased--, void *at, size_t size)
 /* clang-format on */
 
 WRAP(int, pthread_mutex_lock, pthread_mutex_t *mutex)
 {
-	locks_held++;
+	assert(held == NULL);
+	held = mutex;
+	unreleased++;
 	return __real_pthread_mutex_lock(mutex);
 }
 
 WRAP(int, pthread_mutex_unlock, pthread_mutex_t *mutex)
 {
-	if (--locks_held < 0)
-		abort();
+	assert(held == mutex);
+	held = NULL;
+	unreleased--;
 	return __real_pthread_mutex_unlock(mutex);
+}
+
+const pthread_mutex_t *held_mutex(void)
+{
+	return held;
+}
+
+bool holds_mutex(void)
+{
+	return held != NULL;
+}
+
+static bool is_all_released(void)
+{
+	return unreleased == 0 && memchr(is_polled, true, sizeof(is_polled)) == NULL;
+}
+
+void observed_begin(void)
+{
+	(void)journal_take();
+	fail_call(NULL, 0, 0);
+	threads_started = 0;
+	unreleased = 0;
+	memset(is_polled, 0, sizeof(is_polled));
+}
+
+void observed_end(void)
+{
+	(void)take_lines("debug: *");
+	assert_journal("");
+	assert_true(is_all_released());
+	idle_removals = 0;
 }
 
 /* The last thread of a crew frees it, and may be about to. */
 static void check_exit(int status, void *)
 {
-	for (unsigned polls = 0; status == 0 && unreleased != 0; polls++) {
+	for (unsigned polls = 0; status == 0 && (!is_all_released() || idle_removals > 0); polls++) {
 		if (polls == 500) {
-			(void)fprintf(stderr, "%d objects were not released\n", unreleased);
+			(void)fprintf(stderr, "an object was not released, or released twice\n");
 			abort();
 		}
 		(void)usleep(10000);
@@ -166,6 +275,8 @@ static void check_exit(int status, void *)
 {
 	(void)on_exit(check_exit, nullptr);
 }
+
+/* --- sysfs --- */
 
 /* Creates the directories too. */
 static void put(const char *minor, const char *file_name, const char *prefix, const char *value)

@@ -8,7 +8,7 @@
 #include "daemon/port/cluster/dlm.h"
 #include "daemon/port/cluster/totem.h"
 #include "tests/fakes/corosync.h"
-#include "tests/port/watched.h"
+#include "tests/port/pace.h"
 #include "tests/unit/runner.h"
 
 #define KEY(position, text) "nodelist.node." #position "." text "\n"
@@ -53,7 +53,7 @@ void fencer_set_lost(struct fencer *fencer, node_set_t lost)
 
 void fencer_perform(struct fencer *fencer, const struct effect *)
 {
-	note_line("passed on by %d", fencer->count);
+	note("passed on by %d", fencer->count);
 }
 
 const char *fencer_trouble(struct fencer *fencer)
@@ -96,12 +96,12 @@ void dlm_port_close(struct dlm_port *dlm)
 static void on_event(void *, const struct event *event)
 {
 	if (event->type == EVENT_NODE_DEAD)
-		note_line("dead %u probe %d", event->node_dead.node, event->node_dead.probe);
+		note("dead %u probe %d", event->node_dead.node, event->node_dead.probe);
 	else if (event->type == EVENT_FENCE_HELD)
-		note_line("held");
+		note("held");
 	else if (event->type == EVENT_NODE_LIST)
-		note_line("%zu nodes%s", event->node_list.count,
-			  event->node_list.has_short_timeouts ? ", short" : "");
+		note("%zu nodes%s", event->node_list.count,
+		     event->node_list.has_short_timeouts ? ", short" : "");
 }
 
 static void on_external_event(void *, const struct event *event)
@@ -111,7 +111,7 @@ static void on_external_event(void *, const struct event *event)
 
 static void reset(void)
 {
-	corosync = (struct fake_corosync){.may_change_handles_fn = watched_holds_mutex, .keys = THREE_NODES};
+	corosync = (struct fake_corosync){.may_change_handles_fn = holds_mutex, .keys = THREE_NODES};
 	fencing = (struct fencer){0};
 	external_lists = 0;
 }
@@ -168,7 +168,7 @@ static void perform(struct effect effect)
 
 static int setup(void **state)
 {
-	watched_begin();
+	pace_begin();
 	reset();
 	(void)port_test_setup(state);
 	test = *state;
@@ -178,7 +178,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
 	close_groups();
-	watched_end(test->config.loop);
+	pace_end(test->config.loop);
 	return port_test_teardown(state);
 }
 
@@ -367,7 +367,7 @@ TEST(a_node_is_expelled_only_if_it_will_be_fenced_and_quorum_stays)
 			corosync_fail(functions[i], CS_ERR_ACCESS, 1);
 			assert_expulsion("CS_ERR_ACCESS");
 		}
-		watched.failing_call = 1;
+		fail_resource(0);
 		assert_expulsion("cannot start a thread");
 		corosync.votes[1].node_votes++;
 		assert_expulsion("the other nodes would lose quorum");
@@ -397,12 +397,12 @@ TEST(one_thread_at_a_time_asks_for_the_node_id)
 	corosync.id_change = 0;
 	corosync_fail("cpg_local_get", CS_ERR_LIBRARY, 1);
 	corosync.hangs = true;
-	watched.failing_call = 1;
+	fail_resource(0);
 	for (int i = 0; i < 3; i++)
 		assert_int_equal(cluster_node_id_poll(true, &node), -EINPROGRESS);
 	corosync.hangs = false;
 	run_until(test, cluster_node_id_poll(true, &node) == 0);
-	assert_true(node == NODE && watched.threads_started == 2);
+	assert_true(node == NODE && threads_started == 2);
 }
 
 TEST(a_changed_node_id_keeps_both_groups_out)
@@ -426,10 +426,10 @@ TEST(a_failed_open_leaves_nothing)
 {
 	fencing.open_error = -EMFILE;
 	assert_int_equal(open_group(FENCING_DLM, &managed), -EMFILE);
-	assert_int_equal(watched.threads_started, 0);
+	assert_int_equal(threads_started, 0);
 	open_next_group(FENCING_NONE);
 	for (unsigned call = 1; call <= 9; call++) {
-		watched.failing_call = call;
+		fail_resource((int)call - 1);
 		assert_int_equal(open_group(FENCING_NONE, &external), -ENOMEM);
 	}
 }

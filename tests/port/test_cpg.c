@@ -17,7 +17,7 @@
 #include "common/bytes.h"
 #include "daemon/port/cluster/cpg.h"
 #include "tests/fakes/corosync.h"
-#include "tests/port/watched.h"
+#include "tests/port/pace.h"
 #include "tests/unit/runner.h"
 
 #define POLL_MS	     1
@@ -156,8 +156,8 @@ static void assert_delivered(size_t number, const char *text)
 
 static int setup(void **state)
 {
-	watched_begin();
-	corosync = (struct fake_corosync){.may_change_handles_fn = watched_holds_mutex};
+	pace_begin();
+	corosync = (struct fake_corosync){.may_change_handles_fn = holds_mutex};
 	(void)port_test_setup(state);
 	test = *state;
 	return 0;
@@ -166,7 +166,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
 	port_close();
-	watched_end(test->config.loop);
+	pace_end(test->config.loop);
 	return port_test_teardown(state);
 }
 
@@ -311,19 +311,19 @@ TEST(frame_waits_while_corosync_is_busy)
 	frame_send("one");
 	ring_is(5);
 	assert_int_equal(corosync.frame_count, 0);
-	assert_int_equal(watched_timers(test->config.loop), 2);
+	assert_int_equal(pace_timers(test->config.loop), 2);
 	run_until(test, corosync.frame_count == 1);
 	corosync.frames[1] = (struct sent_frame){.size = 15};
 	memcpy(corosync.frames[1].bytes, corosync.frames[0].bytes, 15);
 	deliver(1);
 	deliver(0);
 	assert_delivered(3, "one");
-	assert_int_equal(watched_timers(test->config.loop), 0);
+	assert_int_equal(pace_timers(test->config.loop), 0);
 	/* Neither an earlier frame nor that of another node counts as its delivery. */
 	frame_send("two");
 	deliver(0);
 	corosync.cpg.cpg_deliver_fn(corosync.cpg_handle, NULL, 2, 102, corosync.frames[1].bytes, 19);
-	assert_int_equal(watched_timers(test->config.loop), 1);
+	assert_int_equal(pace_timers(test->config.loop), 1);
 }
 
 TEST(frame_is_lost_with_its_view)
@@ -333,7 +333,7 @@ TEST(frame_is_lost_with_its_view)
 	group_changes(LIST(SELF, PROCESS(2), PROCESS(3)), NOBODY, LIST(JOINED(3)));
 	deliver(0);
 	assert_int_equal(test->event_count, 3);
-	assert_true(corosync.frame_count == 1 && watched_timers(test->config.loop) == 0);
+	assert_true(corosync.frame_count == 1 && pace_timers(test->config.loop) == 0);
 	frame_send("one again");
 	deliver(1);
 	assert_delivered(3, "one again");
@@ -363,14 +363,14 @@ TEST(frame_survives_a_ring_change_without_new_members)
 TEST(undelivered_frame_ends_in_joining_again)
 {
 	port_with_node_2();
-	watched.short_timer_ns = DELIVERY_NS;
+	pace.short_timer_ns = DELIVERY_NS;
 	corosync_fail("cpg_mcast_joined", CS_ERR_TRY_AGAIN, 1000);
 	frame_send("one");
 	expect_line(test, ENDED("a message was not delivered"));
 	expect_line(test, CONNECTED);
 	assert_view(2, "", false);
 	frame_send("in no view");
-	assert_int_equal(watched_timers(test->config.loop), 0);
+	assert_int_equal(pace_timers(test->config.loop), 0);
 	assert_int_equal(corosync.finalizes, 1);
 	group_changes(LIST(SELF, PROCESS(2)), NOBODY, LIST(SELF));
 	ring_is(4);
@@ -390,8 +390,8 @@ TEST(loop_runs_and_ends_while_corosync_stands_still)
 	}
 	(void)setenv("CMOCKA_TEST_ABORT", "1", 1);
 	port_with_node_2();
-	corosync.hangs = watched.is_impatient = true;
-	watched.short_timer_ns = DELIVERY_NS;
+	corosync.hangs = pace.is_impatient = true;
+	pace.short_timer_ns = DELIVERY_NS;
 	frame_send("one");
 	run_until(test, corosync.finalizes == 1);
 	assert_view(2, "", false);
@@ -418,12 +418,12 @@ TEST(each_step_of_a_connection_may_fail)
 		     {"quorum_fd_get", CS_ERR_LIBRARY, 1, 1, 0},
 		     {"quorum_trackstart", CS_ERR_LIBRARY, 1, 1, 0}};
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		corosync.connections = corosync.joins = watched.sleeps = 0;
+		corosync.connections = corosync.joins = pace.sleeps = 0;
 		corosync_fail(cases[i].function, cases[i].error, (int)cases[i].failures);
 		port_connected();
 		port_close();
 		assert_int_equal(corosync.connections, 2 + cases[i].retries);
-		assert_true(corosync.joins == 1 && watched.sleeps == cases[i].sleeps);
+		assert_true(corosync.joins == 1 && pace.sleeps == cases[i].sleeps);
 		assert_int_equal(take_lines("debug: waiting for corosync"), i == 0);
 	}
 	corosync.connections = 0;
@@ -458,7 +458,7 @@ static void try_reading(const char *function, const _Atomic uint64_t *handle, co
 	corosync_make_readable(*handle);
 	expect_line(test, connected);
 	assert_int_equal(take_lines(ended[0]), 1);
-	watched.failing_call = 1;
+	fail_resource(0);
 	corosync_hang_up(*handle);
 	expect_line(test, ended[1]);
 	expect_line(test, ended[2]);
@@ -477,7 +477,7 @@ TEST(a_lost_connection_is_made_again)
 		    (const char *[]){ENDED("CS_ERR_LIBRARY"), ENDED("the connection was closed"),
 				     ENDED("no memory for the connection")});
 	assert_view(3, "", false);
-	assert_true(test->event_count == 4 && watched_timers(test->config.loop) == 0);
+	assert_true(test->event_count == 4 && pace_timers(test->config.loop) == 0);
 }
 
 TEST(a_broken_connection_reports_and_sends_nothing)
@@ -522,10 +522,10 @@ TEST(a_daemon_that_has_ended_is_no_rival)
 		_exit(0);
 	assert_int_equal(waitid(P_PID, (id_t)zombie, &(siginfo_t){0}, WEXITED | WNOWAIT), 0);
 	for (size_t i = 0; i < 3; i++) {
-		watched.sleeps = 0;
+		pace.sleeps = 0;
 		corosync.member = (struct cpg_address){.nodeid = NODE, .pid = (uint32_t)pids[i]};
 		port_connected();
-		assert_int_equal(watched.sleeps, i < 2 ? 20 : 0);
+		assert_int_equal(pace.sleeps, i < 2 ? 20 : 0);
 		ring_is(4);
 		group_changes(LIST(SELF, corosync.member), NOBODY, LIST(SELF));
 		assert_view(i, "1", false);
@@ -553,7 +553,7 @@ TEST(flush_offers_the_last_frame_for_a_while)
 	corosync_fail("cpg_mcast_joined", CS_ERR_TRY_AGAIN, 203);
 	frame_send("exit");
 	cpg_port_flush(port);
-	assert_true(corosync.frame_count == 0 && watched.sleeps == 200);
+	assert_true(corosync.frame_count == 0 && pace.sleeps == 200);
 	cpg_port_flush(port);
-	assert_true(corosync.frame_count == 1 && watched.sleeps == 203);
+	assert_true(corosync.frame_count == 1 && pace.sleeps == 203);
 }

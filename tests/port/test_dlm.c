@@ -26,7 +26,7 @@
 #include "daemon/port/cluster/dlm_lockspace.h"
 #include "daemon/port/system/clock.h"
 #include "tests/fakes/dlm.h"
-#include "tests/port/watched.h"
+#include "tests/port/pace.h"
 #include "tests/unit/runner.h"
 
 #define NODE	   2 /* own node id */
@@ -51,7 +51,7 @@ static void port_close(void)
 
 static int setup(void **state)
 {
-	watched_begin();
+	pace_begin();
 	(void)port_test_setup(state);
 	test = *state;
 	return 0;
@@ -62,7 +62,7 @@ static int teardown(void **state)
 	port_close();
 	controld_end();
 	memset(&dlm, 0, sizeof(dlm)); /* its pointers would hide leaks */
-	watched_end(test->config.loop);
+	pace_end(test->config.loop);
 	return port_test_teardown(state);
 }
 
@@ -379,13 +379,27 @@ TEST(a_grant_after_the_end_of_its_watch_is_only_released)
 	assert_int_equal(test->event_count, 0);
 }
 
+/* The node could not return while this one has its lock. The grant ends the watch. */
+TEST(a_failed_release_of_a_dead_nodes_lock_is_repeated)
+{
+	port_in_lockspace();
+	dlm.unlock_failures = 3;
+	perform(EFFECT_FENCE_WATCH, 9);
+	expect_line(test, DEAD);
+	run_until(test, dlm.unlock_failures < 0);
+	port_close();
+	assert_int_equal(dlm.locks[0].status, EUNLOCK);
+	assert_int_equal(take_lines("error: dlm: cannot release the lock of node 9: Input/output error"), 3);
+	(void)take_lines(DEAD);
+}
+
 /* Also while the retries for this node's own lock are frequent. */
 TEST(lock_of_a_node_that_has_just_left_is_not_requested)
 {
 	port_in_lockspace();
 	uint64_t left_ns;
 
-	watched.is_hurried = false;
+	pace.is_hurried = false;
 	hold(); /* ends the last hurried poll */
 	perform(EFFECT_FENCE_RELEASE, 0);
 	left_ns = clock_ns(CLOCK_MONOTONIC);
@@ -395,7 +409,7 @@ TEST(lock_of_a_node_that_has_just_left_is_not_requested)
 	port_test_run(test, 3);
 	assert_true(test->events[2].event.type == EVENT_NODE_DEAD && take_line(DEAD));
 	assert_true(clock_ns(CLOCK_MONOTONIC) - left_ns >= NS_PER_S);
-	watched.is_hurried = true;
+	pace.is_hurried = true;
 	perform(EFFECT_FENCE_HOLD, 0); /* wakes the thread */
 	assert_locks(
 	    "node.2 released, node.2 refused, node.2 refused, node.2 refused, node.2 held, node.9 released");
@@ -466,8 +480,8 @@ TEST(lockspace_is_left_unless_a_lock_stays)
 		dlm.orphan = origins[0] == 1;
 		dlm.external_orphan = origins[1] == 1;
 		dlm.lockspace_exists = i > 0;
-		watched.cleared_by_wait = &dlm.is_stopped; /* the releases are in progress at the end */
-		watched.longest_wait_ns = test->calls = 0;
+		pace.cleared_by_wait = &dlm.is_stopped; /* the releases are in progress at the end */
+		pace.longest_wait_ns = test->calls = 0;
 		external_port();
 		dlm_port_set_sink(port, FENCE_LOCK_MANAGED, &(struct event_sink){on_external_event, test});
 		for (enum fence_lock kind = 0; kind < FENCE_LOCKS; kind++) {
@@ -490,7 +504,7 @@ TEST(lockspace_is_left_unless_a_lock_stays)
 		assert_int_equal(dlm.lock_count - unlocked, kept);
 		assert_true(dlm.released == (kept == 0) && dlm.closed == (kept > 0));
 		if (origins[0] != 1 && origins[1] != 1)
-			assert_int_equal(watched.longest_wait_ns > NS_PER_S, kept == 0 && i >= 9);
+			assert_int_equal(pace.longest_wait_ns > NS_PER_S, kept == 0 && i >= 9);
 	}
 }
 
@@ -540,7 +554,7 @@ TEST(probe_counts_only_while_dlm_controld_runs)
 	run_until(test, dlm.lock_count > 0);
 	port_test_run_for(test, 50);
 	assert_int_equal(test->calls, 0);
-	watched.failing_call = 1; /* the poll of the next connection */
+	fail_resource(0); /* the poll of the next connection */
 	controld_start(FENCING);
 	port_test_run_calls(test, 1);
 	assert_int_equal(take_lines(CONTROLD_ENDED), 2);
@@ -554,7 +568,7 @@ TEST(a_failed_open_leaves_nothing)
 {
 	static const int errors[] = {-EMFILE, -EMFILE, -EAGAIN, -ENOMEM, -ENOMEM, -ENOMEM, -ENOMEM};
 	for (unsigned i = 0; i < sizeof(errors) / sizeof(errors[0]); i++) {
-		watched.failing_call = i + 1;
+		fail_resource((int)i);
 		assert_int_equal(dlm_port_open(&test->config, NODE, &port), errors[i]);
 	}
 }
@@ -574,7 +588,7 @@ TEST(thread_that_hangs_keeps_neither_the_daemon_nor_its_descriptors)
 		fds[i] = dup(STDERR_FILENO);
 	close(fds[0]);
 	close(fds[2]);
-	dlm.join_hangs = watched.is_impatient = true;
+	dlm.join_hangs = pace.is_impatient = true;
 	port_open();
 	run_until(test, dlm.joins_started == 1);
 	assert_int_equal(dlm.descriptors, 3); /* two eventfds, and the lock for the join */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Both groups of --cluster=none. tests/port/external_group uses real corosync. */
-#include "tests/port/watched.h"
+#include "tests/port/pace.h"
 
 #include "daemon/port/cluster/cluster.h"
 #include "daemon/port/cluster/cluster_none.h"
@@ -33,7 +33,7 @@ static int setup(void **state)
 	struct port_test *test;
 	const struct event *list;
 
-	watched_begin();
+	pace_begin();
 	(void)port_test_setup(state);
 	test = *state;
 	managed_ports = test->config;
@@ -54,7 +54,7 @@ static int teardown(void **state)
 {
 	cluster_close(cluster);
 	cluster_close(managed);
-	watched_end(((struct port_test *)*state)->config.loop);
+	pace_end(((struct port_test *)*state)->config.loop);
 	return port_test_teardown(state);
 }
 

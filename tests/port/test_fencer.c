@@ -11,7 +11,7 @@
 #include "common/duration.h"
 #include "daemon/port/cluster/fencer.h"
 #include "daemon/port/cluster/fencing_files.h"
-#include "tests/port/watched.h"
+#include "tests/port/pace.h"
 #include "tests/unit/runner.h"
 
 #define ODD_NAME "-b; $(true) *"
@@ -110,7 +110,7 @@ TEST(only_a_watched_node_outside_the_ring_is_fenced)
 	assert_int_equal(test->events[0].event.node_dead.boot, BOOT);
 	assert_true(take_line("notice: the fence program /tmp/*/program (fence, node 1) starts"));
 	assert_true(take_line("notice: the fence program has fenced node 1"));
-	assert_int_equal(take_lines("*") + watched_timers(test->config.loop), 0);
+	assert_int_equal(take_lines("*") + pace_timers(test->config.loop), 0);
 }
 
 TEST(a_lost_node_has_time_to_return)
@@ -122,10 +122,10 @@ TEST(a_lost_node_has_time_to_return)
 	perform(EFFECT_FENCE_UNWATCH, 3);
 	fencer_perform(fencer,
 		       &(struct effect){.type = EFFECT_FENCE_UNWATCH, .fence = {.node = 1, .boot = 1}});
-	assert_int_equal(watched_timers(test->config.loop), 1);
+	assert_int_equal(pace_timers(test->config.loop), 1);
 	assert_null(fencer_trouble(fencer));
 	perform(EFFECT_FENCE_UNWATCH, 1);
-	assert_int_equal(watched_timers(test->config.loop), 0);
+	assert_int_equal(pace_timers(test->config.loop), 0);
 }
 
 TEST(only_the_higher_of_two_nodes_waits)
@@ -269,13 +269,13 @@ TEST(a_node_without_a_name_is_reported)
 			 &(struct listed_nodes){{2, 1, UINT32_MAX}, {long_name, name, name}, 3, false});
 	perform(EFFECT_FENCE_HOLD, 0);
 	assert_true(trouble_has("name of node 2"));
-	assert_int_equal(watched_timers(test->config.loop), 0);
+	assert_int_equal(pace_timers(test->config.loop), 0);
 	for (int i = 0; i < 2; i++) {
 		fencer_set_nodes(fencer, &(struct listed_nodes){{2}, {name}, 1, false});
-		assert_int_equal(watched_timers(test->config.loop), 1);
+		assert_int_equal(pace_timers(test->config.loop), 1);
 	}
 	perform(EFFECT_FENCE_RELEASE, 0);
-	assert_int_equal(watched_timers(test->config.loop), 0);
+	assert_int_equal(pace_timers(test->config.loop), 0);
 }
 
 TEST(an_inherited_hold_is_cancelled_by_a_release_or_the_end)
@@ -284,7 +284,7 @@ TEST(an_inherited_hold_is_cancelled_by_a_release_or_the_end)
 	perform(EFFECT_FENCE_HOLD, 0);
 	assert_null(fencer_trouble(fencer));
 	perform(EFFECT_FENCE_RELEASE, 0);
-	assert_int_equal(watched_timers(test->config.loop), 0);
+	assert_int_equal(pace_timers(test->config.loop), 0);
 	fencer_free(fencer);
 	begin((struct fencer_config){.is_checked = true}, 3);
 	perform(EFFECT_FENCE_HOLD, 0);
@@ -338,7 +338,7 @@ TEST(modes_of_other_nodes_are_recalled)
 
 static int setup(void **state)
 {
-	watched_begin();
+	pace_begin();
 	(void)port_test_setup(state);
 	test = *state;
 	return 0;
@@ -349,7 +349,7 @@ static int teardown(void **state)
 	fencer_free(fencer);
 	fencer = NULL;
 	(void)take_lines("[ne]*: the fence program *"); /* its starts and results */
-	watched_end(test->config.loop);
+	pace_end(test->config.loop);
 	return port_test_teardown(state);
 }
 

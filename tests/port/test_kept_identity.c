@@ -6,7 +6,7 @@
 
 #include "daemon/identity/kept_identity.h"
 #include "daemon/port/system/open_mirrors.h"
-#include "tests/port/watched.h"
+#include "tests/port/pace.h"
 #include "tests/unit/runner.h"
 
 static int teardown(void **state)

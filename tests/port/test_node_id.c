@@ -6,7 +6,7 @@
 #include "daemon/identity/node_id.h"
 #include "daemon/port/system/open_mirrors.h"
 #include "daemon/port/system/table_files.h"
-#include "tests/port/watched.h"
+#include "tests/port/pace.h"
 #include "tests/unit/runner.h"
 
 TEST_SETUP(port_test_setup);

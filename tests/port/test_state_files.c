@@ -32,8 +32,8 @@ DIR *__wrap_opendir(const char *path);
 
 DIR *__wrap_opendir(const char *path)
 {
-	pthread_mutex_lock(&directory_hangs);
-	pthread_mutex_unlock(&directory_hangs);
+	__real_pthread_mutex_lock(&directory_hangs);
+	__real_pthread_mutex_unlock(&directory_hangs);
 	return __real_opendir(path);
 }
 
@@ -381,12 +381,12 @@ TEST_WITH(a_slow_directory_reports_its_debts_before_any_write, port_test_setup, 
 	assert_int_equal(state_file_write(dir, INCIDENTS_FILE, "[]", 2), 0);
 	assert_int_equal(state_file_write(dir, VERIFY_FILE, "[]", 2), 0);
 	assert_int_equal(state_files_open(&test->config, dir, &files), 0);
-	pthread_mutex_lock(&directory_hangs);
+	__real_pthread_mutex_lock(&directory_hangs);
 	stored = state_files_load(files, true);
 	state_files_perform(files, &(struct effect){.type = EFFECT_DEBT,
 						    .token = 3,
 						    .debt = {"b", &(struct noted_legs){}}});
-	pthread_mutex_unlock(&directory_hangs);
+	__real_pthread_mutex_unlock(&directory_hangs);
 	assert_int_equal(stored->debt_count, 0);
 	free(stored);
 	port_test_run(test, 2);

@@ -90,7 +90,7 @@ if build_daemon
     'service_manager_set_status', 'sleep', 'subscribers_update', 'sysfs_device_name', 'sysfs_read', 'sysfs_wwid', 'time',
     'write_cache_find_gap_above', 'write_cache_find_gap_below']
   program_tests = {
-    'control_port': [status_dep, watched_dep],
+    'control_port': [status_dep, pace_dep],
     'external_commands': [daemon_dep, declare_dependency(link_args: '-Wl,--wrap=clock_gettime')],
     'history': status_dep,
     'kernel_defects': [disk_scan_dep, declare_dependency(link_args: '-Wl,--wrap=fopen64')],

@@ -15,7 +15,7 @@
 #include "daemon/port/control/control.h"
 #include "daemon/status/managed_json.h"
 #include "protocol/local/control.h"
-#include "tests/port/watched.h"
+#include "tests/port/pace.h"
 #include "tests/unit/runner.h"
 
 #define PATIENCE_NS	    UINT64_C(30000000000)
@@ -138,7 +138,7 @@ static int set_up(void **state)
 	struct port_config config;
 
 	assert_non_null(fixture);
-	watched_begin();
+	pace_begin();
 	(void)strcpy(fixture->dir, "/tmp/test-control-XXXXXX");
 	assert_non_null(mkdtemp(fixture->dir));
 	fixture->loop = qb_loop_create();
@@ -161,7 +161,7 @@ static int tear_down(void **state)
 		close(fixture->client.fd);
 	}
 	control_close(fixture->control);
-	watched_end(fixture->loop);
+	pace_end(fixture->loop);
 	qb_loop_destroy(fixture->loop);
 	/* Empty when the socket is gone, as it has to be. */
 	assert_int_equal(rmdir(fixture->dir), 0);
@@ -483,7 +483,7 @@ TEST(client_leaves_before_the_answer)
 	serve_other_clients(fixture);
 	assert_int_equal(fixture->commands, 1);
 	assert_int_equal(fixture->ended_token, 0);
-	assert_int_equal(watched_timers(fixture->loop), 1); /* only the other client can time out */
+	assert_int_equal(pace_timers(fixture->loop), 1); /* only the other client can time out */
 	close(client);
 	serve_other_clients(fixture);
 	assert_true(take_line("debug: mirrorlogctl has ended while its command is pending"));
@@ -556,7 +556,7 @@ TEST(long_line_is_answered_then_closed)
 	(void)converse(fixture, "", 0, 1);
 	assert_true(fixture->client.closed);
 	/* What follows is ignored, and earns no more time. */
-	watched.short_timer_ns = CONTROL_CLIENT_PATIENCE_S * NS_PER_S;
+	pace.short_timer_ns = CONTROL_CLIENT_PATIENCE_S * NS_PER_S;
 	for (int i = 0; i < 10; i++) {
 		assert_int_equal(send(fixture->client.fd, "{\"command\":\"copy-pause\"}\n", 25, MSG_NOSIGNAL),
 				 25);
@@ -607,9 +607,9 @@ TEST(client_is_dropped_at_its_end_without_a_poll_or_after_silence)
 	serve_other_clients(*state);
 	assert_true(was_dropped(client));
 	close(client);
-	watched.failing_call = 1;
+	fail_resource(0);
 	wait_until_dropped(*state, connect_to(*state));
-	watched.short_timer_ns = CONTROL_CLIENT_PATIENCE_S * NS_PER_S;
+	pace.short_timer_ns = CONTROL_CLIENT_PATIENCE_S * NS_PER_S;
 	wait_until_dropped(*state, connect_to(*state));
 }
 
