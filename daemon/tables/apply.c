@@ -14,14 +14,13 @@
 
 static int update_zero(const struct table_plan *plan, struct device_number *ret_zero)
 {
-	struct device_spec spec = spec_of(plan, DEVICE_ZERO);
-	struct device device;
-	int error = device_read(spec.name, spec.uuid, &device);
+	struct layer zero;
+	int error = layer_read(plan, DEVICE_ZERO, &zero);
 
-	table_line_zero(plan, &spec.line);
+	table_line_zero(plan, &zero.spec.line);
 	if (error == 0)
-		error = spec_apply(&spec, &device);
-	*ret_zero = device.number;
+		error = spec_apply(&zero.spec, &zero.device);
+	*ret_zero = zero.device.number;
 	return error;
 }
 
@@ -54,15 +53,14 @@ static int apply_with_anchor(const struct table_plan *plan, unsigned leg, struct
 static int update_leg(const struct table_plan *plan, unsigned leg, struct device_number zero,
 		      struct device_number *ret_number)
 {
-	struct device_spec spec = spec_of(plan, leg);
-	struct device device;
-	int error = device_read(spec.name, spec.uuid, &device);
+	struct layer layer;
+	int error = layer_read(plan, leg, &layer);
 
-	table_line_leg(plan, leg, zero, &spec.line);
+	table_line_leg(plan, leg, zero, &layer.spec.line);
 	/* A leg that stays suspended keeps the table it has. */
-	if (error == 0 && !(device.live && plan->legs[leg].suspended))
-		error = apply_with_anchor(plan, leg, &spec, &device);
-	*ret_number = device.number;
+	if (error == 0 && !(layer.device.live && plan->legs[leg].suspended))
+		error = apply_with_anchor(plan, leg, &layer.spec, &layer.device);
+	*ret_number = layer.device.number;
 	return error;
 }
 
@@ -75,7 +73,7 @@ static int suspend_legs(const struct table_plan *plan, leg_set_t legs)
 		struct layer leg;
 
 		error = layer_read(plan, leg_set_first(legs), &leg);
-		if (error == 0 && leg.device.live)
+		if (leg.device.live)
 			error = device_switch(DEVICE_SUSPEND, leg.spec.name, false, leg.spec.internal);
 	}
 	return error;

@@ -192,12 +192,14 @@ int shortcut_remove(const struct table_plan *plan)
 	struct layer direct;
 	int error = spec_remove(plan, DEVICE_ROUTE, false);
 
-	if (error == 0 && layer_read(plan, DEVICE_DIRECT, &direct) == 0) {
-		read_status(&direct);
-		if (direct.device.exists)
-			write_counters_delete(direct.spec.name);
-	}
-	return error != 0 ? error : spec_remove(plan, DEVICE_DIRECT, false);
+	if (error != 0)
+		return error;
+	error = layer_read(plan, DEVICE_DIRECT, &direct);
+	read_status(&direct);
+	if (!direct.device.exists)
+		return error == -EEXIST ? 0 : error;
+	write_counters_delete(direct.spec.name);
+	return device_remove(direct.spec.name, false);
 }
 
 /* --- route plans --- */

@@ -18,23 +18,37 @@ static void choose_name(const char *mirror, unsigned device, char ret_name[DEVIC
 		device_fallback_name(mirror, device, ret_name);
 }
 
+static int find_spec(const struct table_plan *plan, unsigned device, struct device_spec *ret_spec)
+{
+	struct device_identity found;
+	int error;
+
+	*ret_spec = (struct device_spec){.internal = device != DEVICE_MIRROR};
+	device_uuid(&plan->mirror, device, ret_spec->uuid);
+	error = device_identify(NULL, ret_spec->uuid, &found);
+	if (found.exists)
+		memcpy(ret_spec->name, found.name, sizeof(found.name));
+	else
+		choose_name(plan->name, device, ret_spec->name);
+	return error;
+}
+
 struct device_spec spec_of(const struct table_plan *plan, unsigned device)
 {
-	struct device_spec spec = {.internal = device != DEVICE_MIRROR};
-	struct device_identity found;
+	struct device_spec spec;
 
-	device_uuid(&plan->mirror, device, spec.uuid);
-	if (device_identify(NULL, spec.uuid, &found) == 0 && found.exists)
-		memcpy(spec.name, found.name, sizeof(found.name));
-	else
-		choose_name(plan->name, device, spec.name);
+	(void)find_spec(plan, device, &spec);
 	return spec;
 }
 
+/* After a failed lookup the name may be wrong, and the device would seem not to exist. */
 int layer_read(const struct table_plan *plan, unsigned device, struct layer *ret_layer)
 {
-	ret_layer->spec = spec_of(plan, device);
-	return device_read(ret_layer->spec.name, ret_layer->spec.uuid, &ret_layer->device);
+	int error = find_spec(plan, device, &ret_layer->spec);
+
+	ret_layer->device = (struct device){.exists = false};
+	return error != 0 ? error
+			  : device_read(ret_layer->spec.name, ret_layer->spec.uuid, &ret_layer->device);
 }
 
 leg_set_t spec_restore_names(const struct table_plan *plan)
@@ -143,13 +157,12 @@ int spec_apply(const struct device_spec *spec, struct device *device)
 
 int spec_remove(const struct table_plan *plan, unsigned which, bool deferred)
 {
-	struct device_spec spec = spec_of(plan, which);
-	struct device device;
-	int error = device_read(spec.name, spec.uuid, &device);
+	struct layer layer;
+	int error = layer_read(plan, which, &layer);
 
 	if (error == -EEXIST)
 		return 0; /* the device of that name is not part of this mirror */
-	if (error != 0 || !device.exists)
+	if (!layer.device.exists)
 		return error;
-	return device_remove(spec.name, deferred);
+	return device_remove(layer.spec.name, deferred);
 }

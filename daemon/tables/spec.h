@@ -26,7 +26,7 @@ struct layer {
 /* The uuid of one of the DEVICES, and the name that it has or is to get. */
 struct device_spec spec_of(const struct table_plan *plan, unsigned device);
 
-/* The same, and the state of that device. */
+/* The same, and the state of that device, which is empty after an error. */
 int layer_read(const struct table_plan *plan, unsigned device, struct layer *ret_layer);
 
 /* Undo the renames of other programs, unless a name is taken. The status of a mirror is read by name. Returns the legs that

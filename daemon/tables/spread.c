@@ -19,7 +19,7 @@ int spread_hold(const struct table_plan *plan)
 	struct layer spread;
 	int error = layer_read(plan, DEVICE_SPREAD, &spread);
 
-	if (error == 0 && spread.device.exists)
+	if (spread.device.exists)
 		error = device_message(spread.spec.name, "@cancel_deferred_remove", NULL);
 	return error == -ENXIO ? 0 : error;
 }

@@ -17,7 +17,7 @@ static int set_read_only(const struct table_plan *plan, bool is_read_only)
 		struct layer layer;
 		int error = layer_read(plan, device, &layer);
 
-		if (error == 0 && layer.device.live)
+		if (layer.device.live)
 			error = device_set_read_only(layer.device.number, is_read_only);
 		if (first_error == 0)
 			first_error = error;
@@ -59,7 +59,7 @@ int standby_release(const struct table_plan *plan)
 	struct layer holder;
 	int error = layer_read(plan, DEVICE_STANDBY, &holder);
 
-	if (error != 0 || !holder.device.exists)
+	if (!holder.device.exists)
 		return error;
 	error = device_clear(holder.spec.name);
 	return error != 0 ? error : device_remove(holder.spec.name, true);
