@@ -82,8 +82,13 @@ test('calls', executable('test_port_calls', 'test_calls.c', 'call_trace.c', depe
   link_args: '-Wl,--wrap=' + ',--wrap='.join(traced), override_options: barely_optimized),
   args: files('calls'), suite: 'unit', protocol: 'exitcode', timeout: 120)
 
-test('stack', executable('test_port_stack', 'test_stack.c', dependencies: [mapper_dep, cmocka_dep], override_options: barely_optimized),
-  suite: 'unit', protocol: 'exitcode')
+listed = '''
+  cache_anchor_create cache_anchor_expose cache_anchor_get cache_anchor_prepare device_clear device_create device_disable_udev_sync
+  device_has_node device_identify device_load device_load_target_module device_make_node device_message device_read device_read_status
+  device_remove device_rename device_set_read_only device_switch device_wait_for_sync_count sysfs_write_number
+  write_counters_take'''.split()
+test('stack', executable('test_port_stack', 'test_stack.c', dependencies: [mapper_dep, cmocka_dep],
+  link_args: '-Wl,--wrap=' + ',--wrap='.join(listed), override_options: barely_optimized), suite: 'unit', protocol: 'exitcode')
 
 executable('leg_operation', 'leg_operation.c', dependencies: port_dep)
 one_effect = executable('one_effect', 'one_effect.c', dependencies: daemon_dep)
