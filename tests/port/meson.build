@@ -90,6 +90,13 @@ listed = '''
 test('stack', executable('test_port_stack', 'test_stack.c', dependencies: [mapper_dep, cmocka_dep],
   link_args: '-Wl,--wrap=' + ',--wrap='.join(listed), override_options: barely_optimized), suite: 'unit', protocol: 'exitcode')
 
+listed = '''
+  clock_gettime close execv fclose fopen64 geteuid getrandom main open64 read readlink signal stat64 timerfd_create timerfd_settime
+  umask unlink'''.split()
+test('loop', executable('test_port_loop', 'test_loop.c', objects: mirrorlogd.extract_objects('main.c'),
+  dependencies: [daemon_dep, cmocka_dep, checked_heap_dep], link_args: '-Wl,--wrap=' + ',--wrap='.join(listed),
+  override_options: barely_optimized), suite: 'unit', protocol: 'exitcode')
+
 executable('leg_operation', 'leg_operation.c', dependencies: port_dep)
 one_effect = executable('one_effect', 'one_effect.c', dependencies: daemon_dep)
 if have_corosync
