@@ -75,6 +75,7 @@ def execute(test: Test, mutants: list[int], places: int, cpu_seconds: int) -> Ru
     if stop.is_set():
         raise Stopped
     limits = ["prlimit", "--core=0:", f"--cpu={cpu_seconds}:", *([f"--data={MEMORY_BYTES}"] if test.limits_memory else [])]
+    seconds = test.timeout if test.stage in WAITING else min(test.timeout, cpu_seconds)  # only a deadlock makes the others wait
     state = bytearray(SWITCH_BYTES * places)
     for number in mutants:
         state[SWITCH_BYTES * number] = 1
@@ -83,7 +84,7 @@ def execute(test: Test, mutants: list[int], places: int, cpu_seconds: int) -> Ru
         variables = (f"{name}={value}" for name, value in {**test.environment, "MUTATION_SWITCHES": switches.name}.items())
         process = subprocess.Popen([*(OWN_PROCESSES if test.stage in WAITING else []), *limits, "env", *variables, *test.command],
                                    cwd=test.directory, process_group=0, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        has_ended = supervise(process.pid, TIMEOUT_FACTOR * test.timeout)
+        has_ended = supervise(process.pid, TIMEOUT_FACTOR * seconds)
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
         if stop.is_set():
