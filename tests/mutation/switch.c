@@ -11,7 +11,7 @@
 static struct mutation_switch all_off[MUTATION_PLACES_MAX];
 struct mutation_switch *mutation_switches = all_off;
 
-/* Uses syscall(), because tests replace open() and close(). */
+/* Uses syscall(), because tests replace open(), mmap() and close(). */
 __attribute__((constructor)) static void map_switches(void)
 {
 	const char *path = getenv("MUTATION_SWITCHES");
@@ -20,7 +20,9 @@ __attribute__((constructor)) static void map_switches(void)
 
 	if (fd < 0)
 		return;
-	mapping = mmap(NULL, sizeof(all_off), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	/* NOLINTNEXTLINE(performance-no-int-to-ptr) */
+	mapping = (void *)syscall(SYS_mmap, NULL, sizeof(all_off), PROT_READ | PROT_WRITE, MAP_SHARED, fd,
+				  0L);
 	if (mapping != MAP_FAILED)
 		mutation_switches = mapping;
 	(void)syscall(SYS_close, fd);
