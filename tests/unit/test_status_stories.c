@@ -261,8 +261,9 @@ FAKE(void, log_write, int priority, const char *format, ...)
 FAKE(bool, sysfs_read, dev_t device, const char *, char *ret_text, size_t size)
 	{ return minor(device) == 16 && w.map_name != NULL && snprintf(ret_text, size, "%s", w.map_name) > 0;
 	    }
+/* After a failure, the report of the leak checker also reads a link. */
 FAKE(ssize_t, readlink, const char *path, char *ret_text, size_t size)
-	{ return w.disks_are_gone ? -1 : snprintf(ret_text, size, "../../block/sd%c",
+	{ return w.disks_are_gone || strchr(path, ':') == NULL ? -1 : snprintf(ret_text, size, "../../block/sd%c",
 	    (int)('a' + strtol(strchr(path, ':') + 1, NULL, 10) / 16)); }
 FAKE(void, sysfs_wwid, dev_t, char ret_wwid[WWID_BYTES])
 	{ (void)snprintf(ret_wwid, WWID_BYTES, "%s", w.wwid); }
