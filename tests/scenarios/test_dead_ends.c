@@ -158,6 +158,24 @@ TEST(a_restarted_daemon_lacks_a_disk_and_its_slot_header)
 	writes(cluster, 1, 5);
 }
 
+/* The vote that the header may have held can only be for that failure, so the incarnation continues. */
+TEST(a_restarted_daemon_lacks_its_slot_header_and_the_disk_that_a_ballot_fails)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 10000);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(2));
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 2, 5);
+}
+
 /* Its incarnation cannot continue, so it must suspend the mirror, although it can load no table for leg 1. */
 TEST(a_restarted_daemon_that_was_declared_dead_lacks_a_disk)
 {

@@ -248,3 +248,41 @@ TEST(newer_format_is_logged_once_and_outdates_the_superblock)
 	assert_int_equal(count_logged("I/O is suspended: /dev/sda"), 1);
 	assert_true(context_superblock_is_old(here));
 }
+
+/* Another node may have met the block before the repair. */
+TEST(repair_overrides_the_next_superblock_although_the_present_one_never_listed_the_block)
+{
+	const struct window window = {1, 1};
+	struct known_flaws known = {.context = given(PHASE_ACTIVE, 0)};
+	struct flaws found = {};
+
+	flaws_add(&found, (struct flaw){window_on_disk(here, window), 1, FLAW_UNREADABLE, FLAW_CERTAIN});
+	known_flaws_update(&known, leg_bit(1), window, &found);
+	assert_true(known_flaws_meet(&known, window));
+	known_flaws_update(&known, leg_bit(1), window, &(struct flaws){});
+	known_flaws_follow(&known);
+	here->superblock.generation += GENERATION_EPOCH;
+	here->superblock.flaws = found;
+	known_flaws_follow(&known);
+	assert_false(known_flaws_meet(&known, window));
+	known_flaws_fini(&known);
+}
+
+TEST(spare_that_has_become_a_leg_does_not_count_although_that_leg_is_closed_here)
+{
+	for (int has_joined = 0; has_joined <= 1; has_joined++) {
+		struct spares *spares = spares_new(given(PHASE_ACTIVE, LACKS_1));
+		struct superblock label = here->superblock;
+		struct status_spares status;
+
+		if (!has_joined)
+			label.legs[1].disk.bytes[1]++;
+		label = superblock_for_new_disk(&here->superblock, 1, &label.legs[1].disk, 0);
+		label.upkeep.is_spare = true;
+		device_becomes(1, 1, label);
+		spares_found(spares, &(struct event){.found = {.disks = &devices[1], .count = 1}});
+		spares_describe(spares, &status);
+		assert_int_equal(status.usable + status.unusable, !has_joined);
+		spares_free(spares);
+	}
+}

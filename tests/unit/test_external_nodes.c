@@ -200,6 +200,19 @@ TEST(unseen_nodes_are_awaited_while_they_are_listed)
 	assert_int_equal(node_status()->awaited_count, 1);
 }
 
+TEST(an_absent_node_with_another_fencing_mode_is_awaited_only_for_a_table)
+{
+	lone_begin(NULL);
+	view_begins(2, true);
+	node_sends(2, (struct external_record){.type = XR_STATED, .modes = fencing_bit(FENCING_NONE)});
+	view_begins(1, true);
+	assert_int_equal(node_status()->awaited_count, 0);
+	load(1, SYNCED);
+	assert_int_equal(ask(1, ULOG_RESUME), WAITS);
+	assert_int_equal(table_status(1)->wait, EXTERNAL_WAIT_MODE);
+	assert_int_equal(node_status()->awaited_count, 1);
+}
+
 TEST(a_confirmed_death_outlasts_the_view_unless_dlm_can_be_asked)
 {
 	static const struct row {

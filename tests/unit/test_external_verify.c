@@ -362,6 +362,20 @@ TEST(other_legs_a_removal_and_a_long_suspend_end_a_run)
 	}
 }
 
+TEST(another_size_ends_a_run)
+{
+	static const char SMALLER[] = "256 clustered-core 8 nosync";
+
+	begin(SYNCED, 2);
+	faults[0] = block(2, 0, 3);
+	start();
+	suspend(1);
+	assert_int_equal(construct(2, SMALLER), 0);
+	memcpy(lone.targets[0].constructor, SMALLER, sizeof(SMALLER));
+	assert_int_equal(ask(2, ULOG_RESUME), 0);
+	expect_interrupted("the legs or the size have changed");
+}
+
 TEST(the_read_of_a_cancelled_run_does_not_count_for_the_next)
 {
 	begin(LARGE, 2);

@@ -183,6 +183,13 @@ TEST(disk_that_was_rejected_before_any_table_had_it_is_not_called_missing)
 	assert_int_equal(status_now().legs[1].fault, LEG_FAULT_REJECTED);
 }
 
+TEST(rejected_disk_is_called_so_while_it_is_still_open)
+{
+	disks_reject(given(PHASE_ACTIVE, 0), 1, DISK_STALE);
+	assert_int_not_equal(disks_get(here, 1)->handle, 0);
+	assert_int_equal(status_now().legs[1].fault, LEG_FAULT_REJECTED);
+}
+
 TEST(deactivation_blames_the_group_only_during_a_ballot)
 {
 	for (unsigned facts = 0; facts <= FAILING_1; facts += FAILING_1) {

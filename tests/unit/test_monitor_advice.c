@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/nodes.h"
 #include "tests/unit/monitored_node.h"
 
 TEST_SETUP(node_set_up);
@@ -211,4 +213,13 @@ TEST(pvmove_to_a_missing_disk_is_aborted_by_lvpoll)
 	table->is_pvmove = true;
 	fail_leg(table, 1, LEG_ERROR_COPY);
 	assert_contains(advice(node), "--abort --handlemissingpvs vg/pvmove0");
+}
+
+TEST(a_list_of_nodes_stays_as_it_is_while_no_names_are_known)
+{
+	struct json_object *status = json_tokener_parse("{'text': 'nodes 1,3 wait'}");
+
+	nodes_name_in_texts(status);
+	assert_string_equal(member_text(status, "text"), "nodes 1,3 wait");
+	json_object_put(status);
 }

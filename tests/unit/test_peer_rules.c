@@ -116,6 +116,30 @@ TEST(stop_behind_an_unreadable_header_spares_no_vote)
 	assert_int_equal(standing_voters(here, LEG_OUT), node_bit(PEER));
 }
 
+/* The fencing of that ID would hit the other machine, although that has left the group. */
+TEST(absent_node_is_not_blamed_for_its_lock_once_another_machine_has_had_its_id)
+{
+	for (int is_replaced = 0; is_replaced <= 1; is_replaced++) {
+		struct blocker blocker = {.context = given(PHASE_ACTIVE, PEER_ABSENT)};
+
+		here->host->config.fence_timeout_ns = 60 * CORE_NS_PER_S;
+		heartbeats_are(0, PEER, 2);
+		heartbeats_are(1, PEER, 2);
+		(void)search_finds(FIRST_LEGS);
+		pass_s(HEARTBEAT_INTERVAL_S);
+		io_completes();
+		header_is(PEER, (struct slot_header){.state = SLOT_IN_USE,
+						     .machine = PEER,
+						     .boot = PEER,
+						     .life = PEER,
+						     .lock = {5, 1}});
+		if (is_replaced)
+			here->host->owners[PEER - 1] = (struct id_owner){.machine = 9, .boot = 9};
+		blocker_advance(&blocker, PEER);
+		assert_int_equal(blocker.node, is_replaced ? NODE_NONE : PEER);
+	}
+}
+
 TEST(only_an_active_node_leaves_the_headers_to_the_proposal)
 {
 	nodes_poll_headers(given(PHASE_ACTIVE, FAILING_1));
