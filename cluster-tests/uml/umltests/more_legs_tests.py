@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import contextlib
+import functools
 import re
 import threading
 import time
@@ -55,6 +56,15 @@ def odd_leg_is_named(busy, disk):
     expect_equal(f"the outvoted legs in {said!r}", re.findall(r"leg (\d) is outvoted", said), [str(mirror.leg_disks().index(disk))])
 
 
+def try_re_add(mirror, node, disk):
+    """The command is refused during the ballot that ends the rebuild of another leg."""
+    command = node.start(f"{BUILD}/mirrorlogctl", "re-add", "data", mirror.disk_device(disk))
+    if command.wait(90) != 0 and (mirror.were_late(command) or "another leg change" in command.stderr()):
+        return False
+    command.check(90)
+    return True
+
+
 @test
 def three_legs(lab):
     """The source and a second disk are lost at once and return. Verify names a damaged leg, and the first leg is removed."""
@@ -65,7 +75,7 @@ def three_legs(lab):
     checks.check_dirt_known(mirror)
     on_each(lambda node: [mirror.disk_mend(node, disk) for disk in lost], busy.nodes)
     for disk in lost:
-        mirror.tell(second, "re-add", "data", mirror.disk_device(disk))
+        wait_until(f"{disk} is re-added", functools.partial(try_re_add, mirror, second, disk), COPY_SECONDS)
     busy.load.stop(busy.nodes)
     busy.good_wait()
     checks.check_legs_equal(mirror)
